@@ -722,7 +722,7 @@ measure_rows(Change *change)
 		{
 			*(rule->is_limit ? &change->raises_limit : &change->raises_rule) = true;
 			if (rule->is_limit && bms_overlap(rule->limit.amount_columns, changed) && change->rows[1].timed &&
-				ra_has_left_window(rule, change->rows[1].time))
+				ra_has_left_window(rule, &change->rows[1], change->rows[1].time))
 				change->raises_past = rule;
 			change->raises_number |= !rule->is_limit && reads_number(rs, rule, changed);
 		}

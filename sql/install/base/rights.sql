@@ -16,6 +16,7 @@ DECLARE
 
     -- these only compute, and a reference may call them as the owner of its table
     ['PUBLIC', 'distance_km() speed_kmh() name_score() name_score_in_text() reference_span() over_limit()'],
+    ['PUBLIC', 'calendar() near_limit() period_start()'],
     -- Views and check_setup() call these, so a role that users have granted a view needs them too.  This alone
     -- lets nobody call them directly, which needs USAGE on their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _go_live() _citus_kind() _distribution_column()

@@ -35,7 +35,8 @@ BEGIN
             risk_alert_internal._with_references(
                 s, 'event', format('(%s) AND (%s) IS NOT FALSE AND (%s) IS NOT FALSE AS applies, %s AS complete, (%s)::numeric AS maximum',
                                    l.filter, COALESCE(f.filter, 'true'), l.adds, l.complete, maximum), NULL),
-            CASE WHEN risk_alert_internal._is_joined(f) THEN risk_alert_internal._joined_feature(s, f, 'event')
+            CASE WHEN f.since LIKE 'payment in %' THEN risk_alert_internal._with_references(s, 'event', f.value, NULL)
+                 WHEN risk_alert_internal._is_joined(f) THEN risk_alert_internal._joined_feature(s, f, 'event')
                  ELSE format('(SELECT %s FROM %s WHERE %s AND %s)', risk_alert_internal._feature_value(s, f),
                              risk_alert_internal._qualified(s.relation), risk_alert_internal._entity_conditions(f),
                              risk_alert_internal._feature_conditions(s, f, true)) END);
@@ -75,7 +76,8 @@ DECLARE
     -- copy a few days more on each side, since months and time zones can make a window longer than it seems
     query CONSTANT text := (
         SELECT format('SELECT * FROM %s t WHERE t.%I >= %L AND t.%2$I < %4$L', s.table_name, s.event_time,
-                      COALESCE(from_time - max(f.within + COALESCE(f.delay, '0')) - interval '5 days', '-infinity'),
+                      COALESCE(CASE WHEN bool_or(f.since LIKE 'ever in %') IS NOT TRUE
+                                    THEN from_time - max(f.within + COALESCE(f.delay, '0')) - interval '5 days' END, '-infinity'),
                       COALESCE(to_time + interval '1 day', 'infinity'))
           FROM risk_alert.limits l JOIN risk_alert.features f ON (f.stream, f.feature) = (l.stream, l.name) WHERE l.stream = s.stream);
     node text;

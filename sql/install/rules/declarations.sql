@@ -64,7 +64,7 @@ AS $$
     SELECT d.declaration_id, d.owner::oid, a, d.arguments ->> a
       FROM risk_alert.declaration d, unnest(risk_alert_internal._expression_arguments(d.member)) a
      WHERE d.stream_id = of_stream AND jsonb_typeof(d.arguments -> a) = 'string' AND d.arguments ->> a <> ''
-       AND (a <> 'since' OR risk_alert_internal._calendar_length(d.arguments ->> a) IS NULL)
+       AND CASE a WHEN 'since' THEN d.arguments ? 'within' WHEN 'zone' THEN NOT risk_alert_internal._is_zone_name(d.arguments ->> a) ELSE true END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._declared_expressions(int) IS 'internal: the expressions in a stream''s declarations, for renames';
 

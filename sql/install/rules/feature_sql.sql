@@ -67,6 +67,12 @@ AS $$
 DECLARE
     is_timestamptz bool := (SELECT a.atttypid = 'timestamptz'::regtype FROM pg_attribute a
                              WHERE a.attrelid = s.relation AND a.attname = s.event_time);
+    period CONSTANT text := CASE WHEN risk_alert_internal._calendar_length(f.since) IS NOT NULL THEN split_part(f.since, ' ', 1) END;
+    calendar CONSTANT text[] := risk_alert_internal._calendar_arguments(f.since);
+    -- a date is local already
+    zone CONSTANT text := (SELECT CASE WHEN risk_alert_internal._column_base_type(t.relation, t.event_time) = 'date'::regtype
+                                       THEN 'UTC' ELSE split_part(f.since, ' ', 3) END
+                             FROM risk_alert.stream t WHERE t.stream_id = COALESCE(f.source_id, s.stream_id));
     months int;
     seconds numeric;
     moment text;
@@ -90,17 +96,20 @@ BEGIN
                         CASE WHEN seconds = 3600 THEN '1 hour' WHEN seconds % 3600 = 0 THEN trim_scale(seconds / 3600) || ' hours'
                              ELSE trim_scale(seconds) || ' seconds' END);
     END IF;
-    IF f.function = 'first_seen' THEN
+    IF f.function = 'first_seen' OR period = 'ever' THEN
         since := '''-infinity''';
-    ELSIF risk_alert_internal._calendar_length(f.since) IS NOT NULL THEN
+    ELSIF calendar IS NOT NULL THEN
+        since := risk_alert_internal._with_references(s, 'event', format(
+            'risk_alert.period_start(%s, %I, %s, %s) - interval ''1 microsecond''', calendar[1], s.event_time, calendar[2], calendar[3]), NULL);
+    ELSIF period <> 'payment' THEN
         -- Compute the start of the calendar period in two ways and take the earlier: the first is too late if
         -- midnight occurs twice, the second if clocks jump to midnight
         moment := format(CASE WHEN is_timestamptz THEN 'event.%I'
                               ELSE 'event.%I::timestamp AT TIME ZONE ''UTC''' END, s.event_time);
-        since := format(E'least(date_trunc(%1$L, %2$s, %3$L) - %4$s,\n                 '
-                        '(date_trunc(%1$L, %2$s AT TIME ZONE %3$L) - %4$s) AT TIME ZONE %3$L)',
-                        split_part(f.since, ' ', 1), moment, split_part(f.since, ' ', 3),
-                        'interval ''1 microsecond''')
+        since := format(CASE period WHEN 'hour' THEN '(date_trunc(%1$L, %2$s, %3$L) - %4$s)' ELSE
+                        E'least(date_trunc(%1$L, %2$s, %3$L) - %4$s,\n                 '
+                        '(date_trunc(%1$L, %2$s AT TIME ZONE %3$L) - %4$s) AT TIME ZONE %3$L)' END,
+                        period, moment, zone, 'interval ''1 microsecond''')
                  || CASE WHEN is_timestamptz THEN '' ELSE ' AT TIME ZONE ''UTC''' END;
     END IF;
 END
@@ -122,7 +131,7 @@ DECLARE
 BEGIN
     f := risk_alert_internal._without_drafts(f);
     RETURN format('%I > %s AND %1$I <= %3$s', s.event_time, bounds.since, bounds.until)
-        || CASE WHEN f.since IS NOT NULL AND risk_alert_internal._calendar_length(f.since) IS NULL
+        || CASE WHEN risk_alert_internal._restart_condition(f.since) IS NOT NULL
                 THEN format(E'\n           AND ((%4$s) = (%5$s) OR (%7$s) > ALL ('
                             '\n                SELECT %7$s FROM %2$s'
                             '\n                 WHERE %3$s AND %1$I <= event.%1$I'

@@ -142,8 +142,7 @@ BEGIN
             format('%s AS value, %s AS counts, %s AS restarts, %s AS same',
                    COALESCE('CASE WHEN ' || f.filter || ' THEN ' || f.value || ' END', f.value, '1'),
                    COALESCE(f.filter, 'true'),
-                   CASE WHEN risk_alert_internal._calendar_length(f.since) IS NULL THEN COALESCE(f.since, 'false')
-                        ELSE 'false' END, same),
+                   COALESCE(risk_alert_internal._restart_condition(f.since), 'false'), same),
             (SELECT string_agg(format(E'\n%s AS %I', risk_alert_internal._joined_feature(s, g, alias), g.name), ',')
                FROM risk_alert.feature g WHERE risk_alert_internal._feature_uses_feature(f, g))),
         at, bounds.since, bounds.until);

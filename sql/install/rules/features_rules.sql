@@ -1,14 +1,5 @@
 -- Features and rules.
 
--- The window of 'day in Europe/Berlin'; NULL: that is a condition, or nothing
-CREATE FUNCTION risk_alert_internal._calendar_length(since text) RETURNS interval
-    LANGUAGE sql IMMUTABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT ('1 ' || (pg_catalog.regexp_match(since, E'^\\s*(day|week|month|year)\\s+in\\s+[^\\s()'']+\\s*$', 'i'))[1])::interval
-$$;
-COMMENT ON FUNCTION risk_alert_internal._calendar_length(text) IS 'internal: how long the window of a day, week, month or year in a time zone is';
-
 -- How the beginning of a feature's window is stored: ERROR if it can't be one
 CREATE FUNCTION risk_alert_internal._check_since(s risk_alert.stream, entity_columns text, aggregate text, window_length interval,
                                                  since_text text, search_path text, caller regrole) RETURNS text
@@ -29,17 +20,13 @@ BEGIN
         PERFORM risk_alert_internal._check_length('since', since_text);
         RETURN (risk_alert_internal._check_feature(s.stream_id, entity_columns, NULL, 'count(*)', since_text, window_length,
                                                    search_path, caller, NULL, NULL)).filter_text;
-    ELSIF words[3] !~ '/' AND words[3] <> 'UTC' THEN
-        -- "CET" means one thing as an abbreviation and another one as a name
-        RAISE invalid_parameter_value USING
-            MESSAGE = format('"%s" is not a time zone with a calendar', words[3]),
-            HINT = 'Write a place, such as Europe/Berlin, or UTC.';
-    ELSIF window_length <> calendar THEN
+    END IF;
+    PERFORM risk_alert_internal._check_period(s, lower(words[1]), words[3]);
+    IF window_length <> calendar THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('the window is a %s long, not "%s"', lower(words[1]), window_length),
             HINT = 'Leave out within.';
     END IF;
-    PERFORM now() AT TIME ZONE words[3];
     RETURN format('%s in %s', lower(words[1]), words[3]);
 END
 $$;
@@ -110,7 +97,12 @@ BEGIN
     f.since := risk_alert_internal._check_since(source, given ->> 'entity', given ->> 'aggregate', f.within,
                                                 given ->> 'since', search_path, caller);
     PERFORM risk_alert_internal._check_delay(f.delay, f.function, f.since);
-    IF starts_with(f.function, 'hops_') AND (f.counts <> 'stored' OR num_nonnulls(f.since, f.delay) > 0) THEN
+    IF starts_with(f.since, 'risk_alert.calendar(')
+       AND (risk_alert_internal._calendar_arguments(f.since) IS NULL OR num_nonnulls(f.source_id, f.last) > 0 OR f.counts = 'confirmed') THEN
+        RAISE feature_not_supported USING
+            MESSAGE = 'since must be a plain call of calendar(), in a feature over the stream''s own rows and without last',
+            HINT = 'Write a fixed zone, as in since => ''day in Europe/Berlin''.';
+    ELSIF starts_with(f.function, 'hops_') AND (f.counts <> 'stored' OR num_nonnulls(f.since, f.delay) > 0) THEN
         RAISE feature_not_supported USING
             MESSAGE = 'a feature with hops cannot have since, delay or counts',
             HINT = 'Leave them out, and say by within how far back a chain may begin.';

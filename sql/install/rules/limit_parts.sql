@@ -48,10 +48,11 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._check_length(a.key, a.value) FROM jsonb_each_text(given) a;
     given := given - ARRAY(SELECT k FROM unnest('{amount,since,zone,anchor,filter}'::text[]) k WHERE given ->> k = '');
-    options := jsonb_build_object(
-        'name', quote_ident(given ->> 'name'), 'entity', given -> 'entity', 'since', given -> 'since',
-        'within', COALESCE(given ->> 'within', risk_alert_internal._interval_text(risk_alert_internal._calendar_length(given ->> 'since'))));
-    PERFORM risk_alert_internal._not_null('entity,within,maximum', given ->> 'entity', options ->> 'within', given ->> 'maximum');
+    PERFORM risk_alert_internal._not_null('entity', given ->> 'entity');
+    given := risk_alert_internal._checked_period(s, given, search_path, caller);
+    options := jsonb_build_object('name', quote_ident(given ->> 'name'), 'entity', given -> 'entity')
+               || to_jsonb(risk_alert_internal._limit_window(given));
+    PERFORM risk_alert_internal._not_null('within,maximum', options ->> 'within', given ->> 'maximum');
     IF given ->> 'maximum' ~ '^\s*(-[0-9.]+|NaN)\s*$' THEN
         RAISE invalid_parameter_value USING
             MESSAGE = 'maximum must be a number of at least 0', DETAIL = format('It is %s.', given ->> 'maximum');
@@ -59,6 +60,10 @@ BEGIN
         RAISE invalid_parameter_value USING
             MESSAGE = 'refunds can make room only under a limit on an amount',
             DETAIL = 'Under a limit on a count, a refund is not counted.', HINT = 'Leave out refunds, or name the amount.';
+    ELSIF (given ->> 'warn_at')::numeric NOT BETWEEN 0 AND 1 THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'warn_at must be between 0 and 1', DETAIL = format('It is %s.', given ->> 'warn_at'),
+            HINT = 'Write a share of the maximum, as in warn_at => 0.8.';
     END IF;
     f := risk_alert_internal._checked_feature(s, options || jsonb_build_object(
         'aggregate', COALESCE('sum(' || (given ->> 'amount') || E'\n)', 'count(*)'), 'filter', given -> 'filter'), search_path, caller);
@@ -76,9 +81,11 @@ BEGIN
     END IF;
     RETURN jsonb_strip_nulls(jsonb_build_object(
         'name', f.name, 'entity', risk_alert_internal._entity_text(f.entity, f.entity_sql), 'amount', f.value, 'maximum', maximum,
-        'within', CASE WHEN risk_alert_internal._calendar_length(f.since) IS NULL THEN risk_alert_internal._interval_text(f.within) END,
-        'since', f.since, 'filter', f.filter, 'refunds', NULLIF(given -> 'refunds', 'false'),
-        'zone', given -> 'zone', 'anchor', given -> 'anchor', 'warn_at', NULLIF(given -> 'warn_at', '0'),
+        'within', CASE WHEN risk_alert_internal._calendar_length(f.since) IS NULL AND given ? 'within'
+                       THEN risk_alert_internal._interval_text(f.within) END,
+        'since', COALESCE(risk_alert_internal._limit_period(given), f.since),
+        'filter', f.filter, 'refunds', NULLIF(given -> 'refunds', 'false'),
+        'zone', given -> 'zone', 'anchor', given -> 'anchor', 'warn_at', NULLIF((given ->> 'warn_at')::numeric, 0),
         'has_reason', given -> 'has_reason'));
 END
 $$;
@@ -89,7 +96,7 @@ COMMENT ON FUNCTION risk_alert_internal._checked_limit(risk_alert.stream, jsonb,
 -- condition for a row that this filter leaves out because of its decision.
 CREATE FUNCTION risk_alert_internal._limit_terms(l jsonb, context jsonb, OUT maximum text, OUT filter text, OUT adds text,
                                                  OUT complete text, OUT counted text, OUT denied text)
-    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
@@ -120,7 +127,8 @@ BEGIN
                                 '(' || filter || ')'), '');
     denied := '(' || decision || ') = ''deny''' || COALESCE(' AND NOT ' || has_left, '');
     complete := concat((context ->> 'takes_no_room') || ' OR ',
-                       COALESCE('ROW(' || NULLIF(concat_ws(', ', NULLIF(l ->> 'entity', ''), l ->> 'amount'), '') || ') IS NOT NULL', 'true'));
+                       COALESCE('ROW(' || NULLIF(concat_ws(', ', NULLIF(l ->> 'entity', ''), l ->> 'amount'), '') || ') IS NOT NULL', 'true'),
+                       ' AND ' || (risk_alert_internal._limit_window(l)).calendar);
     maximum := format('(%s)::numeric', l ->> 'maximum');
     filter := COALESCE(filter, 'true');
     adds := COALESCE(adds, 'true');
@@ -136,16 +144,17 @@ CREATE FUNCTION risk_alert_internal._limit_parts(s risk_alert.stream, l jsonb, c
 AS $$
 DECLARE
     t CONSTANT record := risk_alert_internal._limit_terms(l, context);
+    w CONSTANT record := risk_alert_internal._limit_window(l);
     f CONSTANT risk_alert.feature := risk_alert_internal._checked_feature(s, jsonb_build_object(
-        'name', quote_ident(l ->> 'name'), 'entity', l -> 'entity', 'since', l -> 'since', 'filter', t.counted,
-        'within', COALESCE(l ->> 'within', risk_alert_internal._interval_text(risk_alert_internal._calendar_length(l ->> 'since'))),
+        'name', quote_ident(l ->> 'name'), 'entity', l -> 'entity', 'since', w.since, 'within', w.within, 'filter', t.counted,
         'aggregate', COALESCE('sum(' || (l ->> 'amount') || ')', 'count(*)')), 'pg_catalog, pg_temp', caller);
     inputs CONSTANT text[] := array_remove(CASE WHEN f.entity_sql IS NULL THEN ARRAY(SELECT quote_ident(c) FROM unnest(f.entity) c)
                                                 ELSE ARRAY[f.entity_sql] END || f.value, NULL);
     -- A stored row that was denied is not in the sum, so add its own amount, or backtests would not show that the
-    -- limit fires for it
-    used CONSTANT text := concat(format('COALESCE(%I, 0)', f.name),
-                                 ' + CASE WHEN ' || t.denied || format(' THEN %s ELSE 0 END', COALESCE('(' || f.value || ')', '1')));
+    -- limit fires for it.  A limit on single payments names its feature only to get the entity from it.
+    used CONSTANT text := CASE WHEN f.since LIKE 'payment in %' THEN format('COALESCE(%s, %I)', f.value, f.name)
+                               ELSE concat(format('COALESCE(%I, 0)', f.name), ' + CASE WHEN ' || t.denied
+                                           || format(' THEN %s ELSE 0 END', COALESCE('(' || f.value || ')', '1'))) END;
 BEGIN
     features := jsonb_build_array(risk_alert_internal._feature_definition(f));
     rules := jsonb_build_array(jsonb_build_object(
@@ -155,8 +164,16 @@ BEGIN
                             t.maximum, t.filter, t.adds, t.complete),
         'reason', format('{CASE %s WHEN (%s) IS NULL THEN ''the maximum is null'' '
                          'ELSE concat(%s, '' is over the limit of '', %2$s) END}',
-                         (SELECT string_agg(format('WHEN NOT ROW(%s) IS NOT NULL THEN %L', i, i || ' is null'), ' ')
+                         (SELECT concat(string_agg(format('WHEN NOT ROW(%s) IS NOT NULL THEN %L', i, i || ' is null'), ' '),
+                                        ' WHEN NOT ' || w.calendar || ' THEN ''the zone or anchor is null or invalid''')
                             FROM unnest(inputs) i), t.maximum, used)));
+    IF l ? 'warn_at' THEN
+        rules := rules || jsonb_build_object(
+            'name', (risk_alert_internal._generated_for_limit(l))[2], 'points', 0, 'severity', 'low', 'status', 'shadow',
+            'condition', format('risk_alert.near_limit(%L, %s, (%s)::numeric, %s, %s AND %s AND (%s))', f.name, t.maximum, used,
+                                l ->> 'warn_at', COALESCE(t.counted, 'true'), format('(%s) IS NOT FALSE', t.adds), t.complete),
+            'reason', format('{concat(%s, '' is near the limit of '', %s)}', used, t.maximum));
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._limit_parts(risk_alert.stream, jsonb, jsonb, regrole) IS
@@ -164,7 +181,7 @@ COMMENT ON FUNCTION risk_alert_internal._limit_parts(risk_alert.stream, jsonb, j
 
 CREATE FUNCTION risk_alert_internal._generated_for_limit(l jsonb) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
-    RETURN ARRAY[l ->> 'name'];
+    RETURN pg_catalog.array_remove(ARRAY[l ->> 'name', CASE WHEN l ? 'warn_at' THEN (l ->> 'name') || ':warning' END], NULL);
 COMMENT ON FUNCTION risk_alert_internal._generated_for_limit(jsonb) IS 'internal: the names of the features and rules of a limit';
 
 CREATE FUNCTION risk_alert_internal._generated_for_limits(definition jsonb) RETURNS text[]
@@ -208,8 +225,8 @@ BEGIN
         SELECT * INTO features, rules FROM risk_alert_internal._limit_parts(s, l, context, caller);
     END IF;
 
-    -- the limit's own rule takes all but its condition and its reason from "wanted", and any other rule only its status
-    rules := (SELECT jsonb_agg(CASE WHEN r -> 'name' <> l -> 'name' THEN r || jsonb_build_object('status', rule -> 'status')
+    -- the limit's own rule takes all but its condition and its reason from "wanted"
+    rules := (SELECT jsonb_agg(CASE WHEN r -> 'name' <> l -> 'name' THEN r
                                     ELSE rule || jsonb_build_object(
                                         'name', r -> 'name', 'condition', r -> 'condition',
                                         'reason', COALESCE(CASE WHEN l ? 'has_reason' THEN rule -> 'reason' END, r -> 'reason')) END)

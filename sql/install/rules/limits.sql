@@ -18,7 +18,8 @@ COMMENT ON VIEW risk_alert_internal._limits IS 'internal: the rules that are lim
 
 CREATE VIEW risk_alert.limits AS
     SELECT s.name AS stream, d.name, d.arguments ->> 'entity' AS entity, d.arguments ->> 'amount' AS amount,
-           (SELECT f.within FROM risk_alert.feature f WHERE (f.stream_id, f.name::text) = (d.stream_id, d.name)),
+           (SELECT f.within FROM risk_alert.feature f
+             WHERE (f.stream_id, f.name::text) = (d.stream_id, d.name) AND (f.since ~ '^(ever|payment) in ') IS NOT TRUE),
            d.arguments ->> 'maximum' AS maximum, d.arguments ->> 'since' AS since, d.arguments ->> 'filter' AS filter, r.status,
            d.arguments ->> 'zone' AS zone, d.arguments ->> 'anchor' AS anchor, d.arguments ? 'refunds' AS refunds,
            (d.arguments ->> 'warn_at')::numeric AS warn_at
@@ -29,7 +30,7 @@ COMMENT ON COLUMN risk_alert.limits.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.limits.name IS 'name of the limit';
 COMMENT ON COLUMN risk_alert.limits.entity IS 'columns or expressions for each value of which the limit holds';
 COMMENT ON COLUMN risk_alert.limits.amount IS 'what is summed; NULL if rows are counted';
-COMMENT ON COLUMN risk_alert.limits.within IS 'length of the window';
+COMMENT ON COLUMN risk_alert.limits.within IS 'length of the window; NULL if `since` is ever or payment';
 COMMENT ON COLUMN risk_alert.limits.maximum IS 'the most that a window may hold, as a number or an expression';
 COMMENT ON COLUMN risk_alert.limits.since IS 'calendar period or condition with which the window begins, or NULL';
 COMMENT ON COLUMN risk_alert.limits.filter IS 'condition that rows must meet for the limit to apply, or NULL';
@@ -59,6 +60,10 @@ BEGIN
                WHEN r.rollout < 100 THEN 'cannot be rolled out to some entities only'
                WHEN (r.decision, r.priority, r.wait) IS DISTINCT FROM ('deny', 2147483647, NULL)
                THEN 'cannot have another decision or priority, or a wait'
+               WHEN d.arguments ? 'warn_at' AND NOT EXISTS (
+                        SELECT FROM risk_alert.rule w
+                         WHERE (w.stream_id, w.name, w.status, w.rollout) = (of_stream, r.name || ':warning', 'shadow', 100) AND w.wait IS NULL)
+               THEN 'needs the rule of its warn_at as it is'
                WHEN d.name IS NULL THEN 'needs the condition and the feature that create_limit() writes' END) c (problem)
      WHERE (r.stream_id, r.kind) = (of_stream, 'limit') AND c.problem IS NOT NULL ORDER BY r.name LIMIT 1;
     IF FOUND THEN
@@ -76,7 +81,7 @@ CREATE FUNCTION risk_alert_internal._refuse_part_of_limit(s risk_alert.stream, k
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF EXISTS (SELECT FROM risk_alert_internal._limits l WHERE (l.stream_id, l.name) = (s.stream_id, part)) THEN
+    IF part = ANY (risk_alert_internal._generated_for_limits(risk_alert_internal._declarations(s.stream_id))) THEN
         RAISE dependent_objects_still_exist USING
             MESSAGE = format('%s "%s" is part of a limit', kind, part),
             DETAIL = 'The limit''s feature and condition must match each other.',
@@ -194,9 +199,10 @@ BEGIN
     ELSE
         -- a calendar period replaces the length of the window, and a window that loses its period keeps that length
         checked := risk_alert_internal._find_limit(s, limit_name);
-        checked := CASE WHEN risk_alert_internal._calendar_length(given ->> 'since') IS NOT NULL THEN checked - 'within'
-                        ELSE jsonb_strip_nulls(jsonb_build_object('within', risk_alert_internal._interval_text(
-                                 risk_alert_internal._calendar_length(checked ->> 'since')))) || checked END;
+        checked := CASE WHEN (risk_alert_internal._limit_window(given - 'within')).within IS NOT NULL THEN checked - 'within'
+                        WHEN given ? 'since' AND checked ->> 'since' !~ '^(ever|payment)( in |$)'
+                        THEN checked || jsonb_build_object('within', (risk_alert_internal._limit_window(checked)).within)
+                        ELSE checked END;
     END IF;
     checked := risk_alert_internal._checked_limit(s, checked || given, search_path, caller);
     PERFORM risk_alert_internal._put_limit(s, checked, given ->> 'status', caller);
@@ -252,6 +258,8 @@ COMMENT ON FUNCTION risk_alert.create_limit(text, text, text, text, interval, an
     'creates a limit: the sum of `amount` over each `entity`''s rows of a window must not exceed `maximum`, which is a '
     'number or the text of an expression. Without `amount`, rows are counted. `within`, `since` and `filter` are as in '
     'create_feature(), and `status` as in create_rule(). With `refunds`, rows with a negative amount make room. '
+    '`since` can also be hour, day, week, month, quarter, year, ever or payment. Periods follow the clocks of `zone` (UTC by '
+    'default) and repeat from `anchor`; both can be expressions. `warn_at` is the share of the maximum that raises an alert. '
     'If the stream has no screen, it gets one that refuses with an '
     'error. A notice says what the limit makes of the latest rows. It fails if the limit would add up several currencies, '
     'take most rows for refunds, or read local times. See doc/limits.md';
@@ -274,7 +282,7 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert.alter_limit(text, text, text, text, interval, anycompatible, text, text, text, text, text, bool, numeric) IS
     'changes a limit. The arguments are those of create_limit(); omitted ones keep their values. An empty `amount`, '
-    '`since` or `filter` removes the option. A calendar period as `since` also sets `within`';
+    '`since`, `zone`, `anchor` or `filter` removes the option, as does a `warn_at` of 0. A calendar period as `since` also sets `within`';
 REVOKE ALL ON FUNCTION risk_alert.alter_limit(text, text, text, text, interval, anycompatible, text, text, text, text, text, bool, numeric)
     FROM PUBLIC;
 

@@ -77,9 +77,9 @@ AS $$
 DECLARE
     arguments CONSTANT text := (
         SELECT string_agg(format(', %s => %L', a.name, v), '' ORDER BY a.n)
-          FROM unnest('{entity,amount,within,maximum,since,filter,status}'::text[]) WITH ORDINALITY a (name, n),
+          FROM unnest('{entity,amount,within,maximum,since,zone,anchor,filter,refunds,warn_at,status}'::text[]) WITH ORDINALITY a (name, n),
                jsonb_extract_path_text(to_jsonb(l) || changes, a.name) v
-         WHERE v IS NOT NULL AND (a.name, v) <> ('status', 'active'));
+         WHERE v IS NOT NULL AND (a.name, v) NOT IN (('status', 'active'), ('refunds', 'false')));
 BEGIN
     RAISE invalid_object_definition USING MESSAGE = message, DETAIL = detail,
         HINT = concat(first || '; ', format('SELECT risk_alert.create_limit(%L, %L%s)', l.stream, l.name, arguments),

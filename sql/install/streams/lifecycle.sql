@@ -25,7 +25,7 @@ DECLARE
 BEGIN
     IF is_event IS NOT NULL THEN
         f.filter := concat(is_event, ' AND (' || f.filter || ')');
-        f.since := CASE WHEN risk_alert_internal._calendar_length(f.since) IS NULL THEN is_event || ' AND (' || f.since || ')' ELSE f.since END;
+        f.since := COALESCE(is_event || ' AND (' || risk_alert_internal._restart_condition(f.since) || ')', f.since);
     END IF;
     RETURN f;
 END

@@ -128,6 +128,11 @@ ra_inputs_of_features(const RaFeatureSet *fs)
 
 	foreach(lc, ra_feature_expressions(fs))
 		add_columns(&inputs, fs, lfirst(lc));
+	for (const RaFeature *feature = fs->features; feature < fs->features + fs->nfeatures; feature++)
+	{
+		inputs.columns = ra_column_reads(fs, inputs.columns, feature->calendar.zone);
+		inputs.columns = ra_column_reads(fs, inputs.columns, feature->calendar.anchor);
+	}
 	for (const RaLookup *lookup = fs->lookups; lookup < fs->lookups + fs->nlookups; lookup++)
 	{
 		const RaEntity *entity = &fs->entities[lookup->entity];

@@ -67,7 +67,8 @@ add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f)
 	needed->features[f] = true;
 	if (!ra_entity_has_windows(entity) || (source != NULL && !is_scanned(source, entity, feature)))
 		needed->in_session[f] = true;
-	else if (last != NULL && (last->test.filter != NULL || last->n > MOST_HANDED_ROWS))
+	else if (feature->calendar.fs != NULL ||
+			 (last != NULL && (last->test.filter != NULL || last->n > MOST_HANDED_ROWS)))
 		needed->in_session[f] = of_entity->resident = true;
 	else
 		needed->in_partitions[f] = of_entity->partitioned = true;

@@ -320,7 +320,7 @@ find_ranges(Sliding *s, const RaFeature *feature)
 	{
 		int64		end = reader->time - s->entity->delay;
 		int64		lower = fixed && end >= PG_INT64_MIN + feature->span ? end - feature->span :
-			ra_feature_lower(feature, feature->zone != NULL ? reader->time : end);
+			ra_feature_lower(feature, NULL, feature->zone != NULL ? reader->time : end);
 
 		while (lo < reader->hi && s->times[lo] <= lower)
 			lo++;

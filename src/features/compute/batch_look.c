@@ -141,7 +141,8 @@ ra_batch_later_times(RaFeed *feed, RaBatchEvent *event, const RaFeature *feature
 	/* read the earlier events too, so that the windows at these times need no further read */
 	begin_looking(&looking, feed, event);
 	window = read_each(&looking.look, lookup,
-					   &(RaLack) {.from = ra_feature_lower(feature, from), .to = until});
+					   &(RaLack) {.from = ra_feature_lower(feature, &event->row, from),
+								  .to = until});
 	return window != NULL ? sample_window(window, from, until, times, room) :
 		sample_table(&looking.look, lookup, until, times, room);
 }

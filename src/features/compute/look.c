@@ -329,10 +329,10 @@ store_values(RaFeatureSet *fs, const RaWindowAccess *look, int l, const RaFeatur
 
 /* Return the exclusive lower bound of a feature's window ending at "end", for an event at "time" */
 static inline int64
-feature_bound(const RaFeature *feature, int64 time, int64 end)
+feature_bound(const RaFeature *feature, const RaRow *row, int64 time, int64 end)
 {
 	if (feature->zone != NULL)
-		return ra_calendar_begin(feature, time);
+		return ra_calendar_begin(feature, row, time);
 	if (feature->span_months != 0)
 	{
 		Interval	months = {0, 0, feature->span_months};
@@ -347,15 +347,45 @@ feature_bound(const RaFeature *feature, int64 time, int64 end)
 }
 
 int64
-ra_feature_lower(const RaFeature *feature, int64 time)
+ra_feature_lower(const RaFeature *feature, const RaRow *row, int64 time)
 {
-	return feature_bound(feature, time, time);
+	return feature_bound(feature, row, time, time);
+}
+
+int64
+ra_present_lower(const RaFeature *feature, const RaRow *row)
+{
+	return ra_feature_lower(feature, row,
+							ra_calendar_event_time(feature, row, GetCurrentTimestamp()));
+}
+
+int64
+ra_leaving_time(const RaFeature *feature, const RaRow *row, int64 time)
+{
+	RaFeature	bound = *feature;
+	int64		low = time;
+	int64		high;
+
+	(void) ra_calendar_bind(&bound, row);
+	if (bound.span == RA_FOREVER)
+		return DT_NOEND;
+	high = Min(time + bound.span + (bound.span_months * 31 + 2) * USECS_PER_DAY, END_TIMESTAMP - 1);
+	while (low < high)
+	{
+		int64		middle = low + (high - low) / 2;
+
+		if (ra_feature_lower(&bound, row, middle) < time)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
 }
 
 int64
 ra_look_lower(const RaWindowAccess *look, const RaFeature *feature, int64 end)
 {
-	int64		lower = feature_bound(feature, look->row->time, end);
+	int64		lower = feature_bound(feature, look->row, look->row->time, end);
 
 	if (unlikely(look->closed_at != NULL) && lower == *look->closed_at && feature->zone == NULL)
 		return lower - 1;

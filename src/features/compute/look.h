@@ -18,8 +18,18 @@
 /* The latest event time that must be read from the table for a window of this entity */
 extern int64 ra_look_upper(const RaWindowAccess *look, const RaEntity *entity);
 
-/* The exclusive lower bound of the window of a feature without a delay, for an event at "time" */
-extern int64 ra_feature_lower(const RaFeature *feature, int64 time);
+/*
+ * The exclusive lower bound of the window of a feature without a delay, for an event at "time".
+ * "row" supplies the zone and anchor of a calendar window.  If it is NULL, the bound is early
+ * enough for any row.  No window may be locked.
+ */
+extern int64 ra_feature_lower(const RaFeature *feature, const RaRow *row, int64 time);
+
+/* The same for an event that happens now */
+extern int64 ra_present_lower(const RaFeature *feature, const RaRow *row);
+
+/* The first event time whose window no longer contains "time", or DT_NOEND */
+extern int64 ra_leaving_time(const RaFeature *feature, const RaRow *row, int64 time);
 
 /* Like ra_feature_lower(), for a window that ends at "end", taking look->closed_at into account */
 extern int64 ra_look_lower(const RaWindowAccess *look, const RaFeature *feature, int64 end);

@@ -522,7 +522,8 @@ ra_features_arrange(RaFeatureSet *fs)
 			if (fs->lookups[other->lookup].entity != entity)
 				continue;
 			if (other->span == feature->span && other->span_months == feature->span_months &&
-				other->zone == feature->zone)
+				other->zone == feature->zone &&
+				other->calendar.fs == NULL && feature->calendar.fs == NULL)
 			{
 				feature->begin = other->begin;
 				shared = true;

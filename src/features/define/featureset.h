@@ -170,6 +170,15 @@ typedef struct RaLookup
 	int		   *features;		/* indexes of the features that use this lookup, ascending */
 } RaLookup;
 
+/* Where a calendar window finds the zone and anchor of a row; see calendar.c */
+typedef struct RaRowCalendar
+{
+	struct RaFeatureSet *fs;	/* NULL if they are the same for all rows */
+	AttrNumber	zone;			/* numbers of columns or expressions, as in RaColumns */
+	AttrNumber	anchor;
+	Oid			anchor_type;
+} RaRowCalendar;
+
 typedef struct RaFeature
 {
 	int32		feature_id;
@@ -187,6 +196,10 @@ typedef struct RaFeature
 	int64		span;			/* window length in us (1 day = 24 h), or RA_FOREVER */
 	int32		span_months;	/* calendar months that are added to "span" */
 	struct pg_tz *zone;			/* time zone of a calendar window, or NULL */
+	int64		anchor;			/* local time at which one of its periods starts */
+	bool		on_dates;		/* true if its event times are dates, and so are local already */
+	bool		per_payment;	/* true if it belongs to a limit on single payments */
+	RaRowCalendar calendar;		/* replaces "zone" and "anchor" for each row */
 	int			since;			/* index of the measure after whose last matching event the window starts; -1 if only
 								 * the length applies */
 	int			begin;			/* index of the window length among the distinct lengths of the entity's features */

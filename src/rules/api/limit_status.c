@@ -24,6 +24,7 @@
 #include "utils/timestamp.h"
 
 #include "features/compute/look.h"
+#include "features/define/calendar.h"
 #include "features/define/computed.h"
 #include "features/define/effect.h"
 #include "features/define/placement.h"
@@ -54,12 +55,15 @@ typedef struct Inquiry
 {
 	RaRuleSet  *rs;
 	const RaRule *rule;
+	RaFeature	feature;		/* the limit's feature, with the zone and anchor of "row" */
+	bool		has_period;		/* false if the zone or anchor is null or invalid */
 	const RaColumns *entity;
 	RaRow		row;
 	Datum	   *values;			/* values of the entity's parts; NULL if one of them is missing */
 	int			part;			/* the part that compute_part() evaluates */
 	char	   *printed;		/* its value as text, or NULL */
 	bool		is_direct;		/* true if the caller gave "values" directly, not as columns of the row */
+	bool		is_dated;		/* true if the caller gave an event time */
 	List	   *counted;		/* Counted rows in time order, from the start of the current window */
 	Datum		result[OUT_COLUMNS];
 	bool		nulls[OUT_COLUMNS];
@@ -72,16 +76,16 @@ PG_FUNCTION_INFO_V1(ra_limit_part);
 static void compute_part(RaReading *reading, void *arg);
 static Inquiry inquire(FunctionCallInfo fcinfo);
 static const RaRule *find_limit(const RaRuleSet *rs, const char *name);
+static bool has_field(Jsonb *event, const char *name);
 static bool read_parts(Inquiry *inquiry, Jsonb *event);
 static char *find_part(const Inquiry *inquiry, Jsonb *event, int part);
 static void compute_status(RaReading *reading, void *arg);
 static Datum find_override(const Inquiry *inquiry);
-static void link_row(Inquiry *inquiry, Snapshot snapshot);
+static void link_row(Inquiry *inquiry, const Bitmapset *needed, Snapshot snapshot);
 static void read_counted(Inquiry *inquiry, Snapshot snapshot, MemoryContext cxt);
 static int	count_until(const Inquiry *inquiry, int64 time);
 static Datum used_at(const Inquiry *inquiry, int64 time);
 static Datum left_at(const Inquiry *inquiry, int64 time);
-static int64 leaving_time(const RaFeature *feature, int64 time);
 static Datum to_numeric(Datum value, Oid type);
 
 /* risk_alert.limit_left(stream text, name text, entity jsonb) */
@@ -96,7 +100,6 @@ Datum
 ra_limit_status(PG_FUNCTION_ARGS)
 {
 	Inquiry		inquiry = inquire(fcinfo);
-	const RaFeature *feature = inquiry.rule->limit.feature;
 	TupleDesc	desc;
 	ListCell   *lc;
 
@@ -104,12 +107,17 @@ ra_limit_status(PG_FUNCTION_ARGS)
 	inquiry.nulls[OUT_FREES_AT] = true;
 	foreach(lc, inquiry.counted)
 	{
-		int64		time = leaving_time(feature, ((Counted *) lfirst(lc))->time);
+		int64		time = ra_leaving_time(&inquiry.feature, NULL, ((Counted *) lfirst(lc))->time);
 
 		CHECK_FOR_INTERRUPTS();
+		if (time == DT_NOEND)
+			break;
+		if (inquiry.rs->fs.time_type == DATEOID)
+			time += (USECS_PER_DAY - time % USECS_PER_DAY) % USECS_PER_DAY;
 		if (DatumGetBool(DirectFunctionCall2(numeric_le, left_at(&inquiry, time), inquiry.result[OUT_LEFT])))
 			continue;
-		inquiry.result[OUT_FREES_AT] = TimestampTzGetDatum(time);
+		inquiry.result[OUT_FREES_AT] =
+			TimestampTzGetDatum(ra_calendar_instant(&inquiry.feature, time));
 		inquiry.nulls[OUT_FREES_AT] = false;
 		break;
 	}
@@ -182,6 +190,7 @@ inquire(FunctionCallInfo fcinfo)
 	entity = &fs->entities[fs->lookups[inquiry.rule->limit.feature->lookup].entity];
 	inquiry.entity = &entity->columns;
 	ra_event_row(fs, event, &inquiry.row);
+	inquiry.is_dated = has_field(event, get_attname(fs->relid, fs->time_attno, false));
 	inquiry.is_direct = entity->columns.computed && read_parts(&inquiry, event);
 	failure = ra_assess_step(inquiry.rs, compute_status, &inquiry, &sqlstate);
 	if (failure == NULL && ra_missing_nodes(fs) != NULL)
@@ -226,6 +235,13 @@ find_limit(const RaRuleSet *rs, const char *name)
 			 errmsg("stream \"%s\" has no active or shadow limit \"%s\"", rs->fs.name, name),
 			 errhint("SELECT name, status FROM risk_alert.limits WHERE stream = %s",
 					 quote_literal_cstr(rs->fs.name))));
+}
+
+static bool
+has_field(Jsonb *event, const char *name)
+{
+	return DatumGetBool(DirectFunctionCall2(jsonb_exists, JsonbPGetDatum(event),
+											CStringGetTextDatum(name)));
 }
 
 /* Set inquiry->values if the object has a field for each part of the entity */
@@ -277,6 +293,7 @@ compute_status(RaReading *reading, void *arg)
 	RaIdentity	caller;
 	Datum		maximum;
 	Datum		override;
+	Bitmapset  *needed;
 
 	reading->snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(), reading->owner);
 	ra_reading_try(reading);
@@ -290,8 +307,16 @@ compute_status(RaReading *reading, void *arg)
 	if (inquiry->values == NULL)
 		return;
 	ra_placement_begin(fs, RA_FOR_ANY_ROW);
-	if (inquiry->is_direct && inquiry->rule->limit.maximum_columns != NULL)
-		link_row(inquiry, reading->snapshot);
+	inquiry->feature = *inquiry->rule->limit.feature;
+	needed = ra_column_reads(fs, bms_copy(inquiry->rule->limit.maximum_columns),
+							 inquiry->feature.calendar.zone);
+	needed = ra_column_reads(fs, needed, inquiry->feature.calendar.anchor);
+	if (inquiry->is_direct && needed != NULL)
+		link_row(inquiry, needed, reading->snapshot);
+	inquiry->has_period = ra_calendar_bind(&inquiry->feature, row);
+	if (inquiry->feature.on_dates && !inquiry->is_dated &&
+		row->time / USECS_PER_DAY == GetCurrentTransactionStartTimestamp() / USECS_PER_DAY)
+		row->time = ra_calendar_event_time(&inquiry->feature, row, GetCurrentTimestamp());
 	ra_row_store(fs, row);
 	ra_become(inquiry->rule->owner, &caller);
 	maximum = ra_condition_value(inquiry->rs, inquiry->rule->limit.maximum, &inquiry->nulls[OUT_MAXIMUM]);
@@ -303,7 +328,8 @@ compute_status(RaReading *reading, void *arg)
 	}
 	if (!inquiry->nulls[OUT_MAXIMUM])
 		inquiry->result[OUT_MAXIMUM] = datumCopy(maximum, false, -1);
-	read_counted(inquiry, reading->snapshot, CurrentMemoryContext);
+	if (!inquiry->feature.per_payment)
+		read_counted(inquiry, reading->snapshot, CurrentMemoryContext);
 }
 
 /* Return the maximum that override_limit() has given the entity, or 0 */
@@ -323,10 +349,10 @@ find_override(const Inquiry *inquiry)
 
 /*
  * Set the row's join column to a value from which the references lead to the requested entity.  This is needed if the
- * limit's maximum reads those references.
+ * limit's maximum, zone or anchor reads those references, and so "needed" has that column.
  */
 static void
-link_row(Inquiry *inquiry, Snapshot snapshot)
+link_row(Inquiry *inquiry, const Bitmapset *needed, Snapshot snapshot)
 {
 	RaFeatureSet *fs = &inquiry->rs->fs;
 	const RaEntity *entity = &fs->entities[fs->lookups[inquiry->rule->limit.feature->lookup].entity];
@@ -335,7 +361,7 @@ link_row(Inquiry *inquiry, Snapshot snapshot)
 	ArrayIterator each;
 	int			i;
 
-	if (keys == NULL || !bms_is_member(filter->link, inquiry->rule->limit.maximum_columns))
+	if (keys == NULL || !bms_is_member(filter->link, needed))
 		return;
 	i = ra_captured_index(fs, filter->link);
 	each = array_create_iterator(keys, 0, NULL);
@@ -356,10 +382,10 @@ static void
 read_counted(Inquiry *inquiry, Snapshot snapshot, MemoryContext cxt)
 {
 	RaFeatureSet *fs = &inquiry->rs->fs;
-	const RaFeature *feature = inquiry->rule->limit.feature;
+	const RaFeature *feature = &inquiry->feature;
 	int			e = fs->lookups[feature->lookup].entity;
 	RaMeasure  *measure = ra_feature_measure(fs, feature);
-	RaRebuild	wanted = {inquiry->values, ra_feature_lower(feature, inquiry->row.time)};
+	RaRebuild	wanted = {inquiry->values, ra_feature_lower(feature, NULL, inquiry->row.time)};
 	Datum		total = NumericGetDatum(int64_to_numeric(0));
 	RaTableRows *rows = ra_table_rows_open(fs, e, 1, &wanted, PG_INT64_MAX - 1, snapshot);
 	const RaRow *row;
@@ -421,7 +447,7 @@ static Datum
 used_at(const Inquiry *inquiry, int64 time)
 {
 	int			ends[] = {count_until(inquiry, time),
-	count_until(inquiry, ra_feature_lower(inquiry->rule->limit.feature, time))};
+	count_until(inquiry, ra_feature_lower(&inquiry->feature, NULL, time))};
 	Datum		totals[2];
 
 	for (int i = 0; i < 2; i++)
@@ -430,44 +456,25 @@ used_at(const Inquiry *inquiry, int64 time)
 	return DirectFunctionCall2(numeric_sub, totals[0], totals[1]);
 }
 
-/* Return the largest payment that the limit allows at this time, or zero if the maximum is NULL */
+/* Return the largest payment that the limit allows at this time, or zero if it denies all */
 static Datum
 left_at(const Inquiry *inquiry, int64 time)
 {
 	Datum		zero = NumericGetDatum(int64_to_numeric(0));
 	Datum		used = used_at(inquiry, time);
 
-	if (inquiry->nulls[OUT_MAXIMUM])
+	if (inquiry->nulls[OUT_MAXIMUM] || !inquiry->has_period)
 		return zero;
 	for (int i = count_until(inquiry, time); i < list_length(inquiry->counted); i++)
 	{
 		int64		later = ((Counted *) list_nth(inquiry->counted, i))->time;
 
-		if (ra_feature_lower(inquiry->rule->limit.feature, later) >= time)
+		if (ra_feature_lower(&inquiry->feature, NULL, later) >= time)
 			break;
 		used = DirectFunctionCall2(numeric_larger, used, used_at(inquiry, later));
 	}
 	return DirectFunctionCall2(numeric_larger, DirectFunctionCall2(numeric_sub, inquiry->result[OUT_MAXIMUM], used),
 							   zero);
-}
-
-/* Return the moment at which a row of this time leaves the window.  Bisection also works for calendar windows. */
-static int64
-leaving_time(const RaFeature *feature, int64 time)
-{
-	int64		low = time;
-	int64		high = Min(time + feature->span + (feature->span_months * 31 + 2) * USECS_PER_DAY, END_TIMESTAMP - 1);
-
-	while (low < high)
-	{
-		int64		middle = low + (high - low) / 2;
-
-		if (ra_feature_lower(feature, middle) < time)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
 }
 
 /* Convert a number of any type to numeric */

@@ -652,7 +652,7 @@ add_feature(RaRenameStream *stream, const RaFeatureRow *f)
 		add_columns(stream, "feature", "entity", f->feature_id, true, f->entity);
 	add_text(stream, "feature", "entity_sql", f->feature_id, f->owner, f->entity_sql, false,
 			 RA_EXPR_ENTITY, NULL);
-	if (ra_calendar_zone(f->since) == NULL)
+	if (ra_calendar_zone_name(f->since) == NULL)
 		add_text(stream, "feature", "since", f->feature_id, f->owner, f->since, false,
 				 RA_EXPR_FILTER, NULL);
 	stream->names.with_event = f->last > 0 || hops;

@@ -623,8 +623,9 @@ load_feature(void *arg)
 								   ra_entity_stored(&names, row->lookup, row->lookup_sql, row->owner));
 	ra_check_within(&row->within, &feature->span, &feature->span_months);
 
-	feature->zone = ra_calendar_zone(row->since);
-	if (row->since != NULL && feature->zone == NULL)
+	if (ra_calendar_zone_name(row->since) != NULL)
+		ra_calendar_load(feature, row->since, &loader->rs->fs);
+	else if (row->since != NULL)
 		since = ra_expr_parse(&names, row->since, RA_EXPR_FILTER, row->owner);
 	names.with_event = row->last > 0 || feature->function == RA_AGG_HOPS;
 	if (row->value != NULL)
@@ -679,7 +680,17 @@ load_feature(void *arg)
 	if (feature->function == RA_AGG_LAG)
 		feature->which = ra_find_measure(loader, entity_index, row, RA_AGG_COUNT, NULL, filter);
 	feature->since = -1;
-	if (since != NULL)
+	if (ra_is_calendar_call(row->since))
+	{
+		FuncExpr   *call = (FuncExpr *) since;
+
+		if (!IsA(call, FuncExpr))
+			elog(ERROR, "\"since\" of feature \"%s\" is no call of calendar()", row->name);
+		ra_calendar_load_call(feature, call,
+							  ra_load_parts(loader, row, list_copy_tail(call->args, 1)),
+							  &loader->rs->fs);
+	}
+	else if (since != NULL)
 	{
 		RaFeatureRow begin = *row;
 
@@ -1130,6 +1141,8 @@ load_rule(void *arg)
 					 draft->rule.owner == row->owner ? draft->reason_owner : BOOTSTRAP_SUPERUSERID);
 		if (draft->rule.is_limit)
 			ra_load_limit(loader, &draft->rule, condition, row->owner);
+		else
+			ra_load_warning(loader, &draft->rule, condition, row->owner);
 		draft->rule.condition = ra_compile(loader, condition, &rs->nature);
 		ra_add_lookups(rs, draft->rule.condition, &draft->rule.lookups);
 		ra_load_list_tests(loader, &draft->rule, condition);

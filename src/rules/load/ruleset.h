@@ -113,6 +113,7 @@ typedef struct RaRule
 	bool		refuses_quietly;	/* it does not count towards the alert of a refused row */
 	bool		is_limit;
 	RaLimit		limit;
+	char	   *warns_of;		/* name of the limit whose warn_at it tests, or NULL */
 	bool		is_binding;		/* a limit, block or check of names: no trust or pass lifts it */
 	bool		needs_two;		/* its reviews need two approvals: no trust or pass lifts it */
 	bool		stops;			/* its own decision keeps a payment from going on, or overrules one that does */
@@ -169,6 +170,13 @@ typedef struct RaRule
 	char	   *last_error;		/* in the rule set's context */
 	int			last_errcode;	/* its code */
 } RaRule;
+
+/* Is the rule a limit that depends on event times?  One on single payments does not. */
+static inline bool
+ra_limit_has_window(const RaRule *rule)
+{
+	return rule->is_limit && (rule->limit.feature == NULL || !rule->limit.feature->per_payment);
+}
 
 /* A column that an approval covers for want of declared parties; see screen/review/details.c */
 typedef struct RaDetail
@@ -271,6 +279,7 @@ typedef struct RaRuleSet
 	bool		has_reviews;	/* rows that are marked for review wait for a verdict */
 	bool		has_passes;		/* pass_once() has been used for the stream */
 	bool		has_limits;		/* an active rule is a limit ... */
+	bool		has_warnings;	/* some rule has warns_of */
 	Bitmapset  *limit_columns;	/* ... and these read such columns, with the key and the time */
 	bool		active_only;	/* for the present event, other rules are not evaluated */
 	bool		screens_less;	/* screens leave out some of its features or models */

@@ -488,7 +488,7 @@ must_score_now(const Walk *walk)
 static bool
 contains_row(const Walk *walk, const RaFeature *feature)
 {
-	return ra_feature_lower(feature, walk->time) < walk->look->row->time;
+	return ra_feature_lower(feature, walk->look->row, walk->time) < walk->look->row->time;
 }
 
 /*
@@ -499,7 +499,7 @@ contains_row(const Walk *walk, const RaFeature *feature)
 static bool
 may_contain_row(const Walk *walk, const RaFeature *feature)
 {
-	return ra_feature_lower(feature, walk->time) <
+	return ra_feature_lower(feature, walk->look->row, walk->time) <
 		walk->look->row->time + (feature->span_months != 0 ? USECS_PER_DAY : 0);
 }
 

@@ -21,9 +21,9 @@
 
 static bool changes_values(RaRuleSet *rs, const RaNewRow *new);
 static bool meets_rows(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, int l);
-static bool meets_event(const RaRuleSet *rs, int l, int64 from, int64 to, int64 time);
+static bool meets_event(const RaRuleSet *rs, const RaRow *row, int l, int64 from, int64 to, int64 time);
 static bool is_active_limit(const RaRuleSet *rs, const RaFeature *feature);
-static bool is_in_window(const RaFeature *feature, int64 time, int64 end);
+static bool is_in_window(const RaFeature *feature, const RaRow *row, int64 time, int64 end);
 
 bool
 ra_move_adds(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new)
@@ -92,12 +92,13 @@ meets_rows(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, int l
 	ra_recent_collect(entity, look->lookups[l].hash, new->outcome.open_too, NIL, &recent);
 	for (int i = 0; i < recent.nopen; i++)
 	{
-		if (meets_event(rs, l, old->time, to, recent.open[i].time))
+		if (meets_event(rs, look->row, l, old->time, to, recent.open[i].time))
 			return true;
 	}
 
 	for (int i = 0; i < lookup->nfeatures; i++)
-		range.lower = Min(range.lower, ra_feature_lower(&fs->features[lookup->features[i]], to));
+		range.lower = Min(range.lower,
+						  ra_feature_lower(&fs->features[lookup->features[i]], look->row, to));
 	if (pg_add_s64_overflow(to, entity->max_span, &upper))
 		upper = PG_INT64_MAX - 1;
 	CommandCounterIncrement();
@@ -108,7 +109,7 @@ meets_rows(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, int l
 	{
 		CHECK_FOR_INTERRUPTS();
 		meets = row->timed && (row->key != old->key || row->time != old->time) &&
-			meets_event(rs, l, old->time, to, row->time);
+			meets_event(rs, look->row, l, old->time, to, row->time);
 	}
 	ra_table_rows_close(rows);
 	ra_settings_leave(level);
@@ -121,24 +122,25 @@ meets_rows(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, int l
  * with an event at "time"?
  */
 static bool
-meets_event(const RaRuleSet *rs, int l, int64 from, int64 to, int64 time)
+meets_event(const RaRuleSet *rs, const RaRow *row, int l, int64 from, int64 to, int64 time)
 {
 	const RaFeatureSet *fs = &rs->fs;
 
 	for (int i = 0; i < fs->lookups[l].nfeatures; i++)
 	{
 		const RaFeature *feature = &fs->features[fs->lookups[l].features[i]];
-		bool		had_row = is_in_window(feature, from, time);
+		bool		had_row = is_in_window(feature, row, from, time);
 
 		if (!is_active_limit(rs, feature))
 			continue;
 
 		/* the row enters the event's window */
-		if (is_in_window(feature, to, time) && !had_row)
+		if (is_in_window(feature, row, to, time) && !had_row)
 			return true;
 
 		/* the event enters the row's window */
-		if (is_in_window(feature, time, to) && !is_in_window(feature, time, from) && !had_row)
+		if (is_in_window(feature, row, time, to) && !is_in_window(feature, row, time, from) &&
+			!had_row)
 			return true;
 
 		/* the row passes an event that may restart the window, or be one of its last rows */
@@ -158,7 +160,7 @@ is_active_limit(const RaRuleSet *rs, const RaFeature *feature)
 
 /* Is the time within the feature's window that ends at "end"? */
 static bool
-is_in_window(const RaFeature *feature, int64 time, int64 end)
+is_in_window(const RaFeature *feature, const RaRow *row, int64 time, int64 end)
 {
-	return time <= end && time > ra_feature_lower(feature, end);
+	return time <= end && time > ra_feature_lower(feature, row, end);
 }

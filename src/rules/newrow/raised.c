@@ -96,7 +96,8 @@ adds_to_feature(const RaFeatureSet *fs, const RaFeature *feature, bool strict,
 	/* a row that loses its entity, as with ON DELETE SET NULL, enters no other window */
 	if (old->row->timed == new->row->timed && ra_keeps_time(old->row->time, new->row->time) &&
 		(!new->ids[e].present ||
-		 (strict && new->row->time <= ra_feature_lower(feature, GetCurrentTimestamp())) ||
+		 (strict && !feature->per_payment &&
+		  new->row->time <= ra_present_lower(feature, new->row)) ||
 		 (old->ids[e].present && ra_same_entity(old->ids[e].hash, new->ids[e].hash))))
 		before = &old->measures[e][feature->measure];
 

@@ -240,17 +240,18 @@ ra_is_history(const RaRuleSet *rs, const RaRow *row)
 		return false;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (rule->is_limit && ra_rule_is_screened(rule) && !ra_has_left_window(rule, time))
+		if (ra_limit_has_window(rule) && ra_rule_is_screened(rule) &&
+			!ra_has_left_window(rule, row, time))
 			return false;
 	}
 	return true;
 }
 
 bool
-ra_has_left_window(const RaRule *limit, int64 time)
+ra_has_left_window(const RaRule *limit, const RaRow *row, int64 time)
 {
-	return limit->limit.feature != NULL &&
-		time <= ra_feature_lower(limit->limit.feature, GetCurrentTimestamp());
+	return limit->limit.feature != NULL && ra_limit_has_window(limit) &&
+		time <= ra_present_lower(limit->limit.feature, row);
 }
 
 Datum

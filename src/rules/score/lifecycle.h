@@ -95,8 +95,8 @@ extern bool ra_has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow 
 /* Is the row older than a day, and than the windows of all limits? */
 extern bool ra_is_history(const RaRuleSet *rs, const RaRow *row);
 
-/* Is a row of this time too old for a limit's present window? */
-extern bool ra_has_left_window(const RaRule *limit, int64 time);
+/* Would the row be too old for a limit's present window if it had this time? */
+extern bool ra_has_left_window(const RaRule *limit, const RaRow *row, int64 time);
 
 /* Return a digest of the row's terms as a bytea.  Digests are stored, so their form must not change. */
 extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind);

@@ -201,7 +201,7 @@ must_leave_out(const RaWindowAccess *look, const RaFeature *feature)
 	const Looking *looking = look->arg;
 	int			entity = looking->fs->lookups[feature->lookup].entity;
 	int64		end = look->row->time - looking->fs->entities[entity].delay;
-	int64		lower = ra_feature_lower(feature, end);
+	int64		lower = ra_feature_lower(feature, look->row, end);
 
 	if (feature->function == RA_AGG_HOPS)
 		return true;

@@ -38,9 +38,11 @@
 static int64 time_within_limits(const RaScreen *screen, RaRow rows[2], int64 time);
 static void refuse_if_old(const RaRuleSet *rs, const RaRule *limit, TupleTableSlot *row, int64 time, const char *change);
 static void store_time(RaScreen *screen, const int64 *time);
-static bool misses_window(const RaRuleSet *rs, int64 time);
-static bool takes_room(const RaRuleSet *rs, int64 time);
+static bool misses_window(const RaRuleSet *rs, const RaRow *row, int64 time);
+static bool takes_room(const RaRuleSet *rs, const RaRow *row, int64 time);
 static bool read_time(const RaFeatureSet *fs, TupleTableSlot *slot, int64 *time);
+static RaRow *read_row(const RaFeatureSet *fs, TupleTableSlot *slot);
+static Datum read_column(const RaFeatureSet *fs, TupleTableSlot *slot, int attno, bool *isnull);
 static bool is_end_user(const RaFeatureSet *fs);
 
 void
@@ -74,7 +76,8 @@ ra_set_event_time(RaScreen *screen, RaRow rows[2])
 		time = GetCurrentTimestamp();
 	else if (transition->from >= RA_OPEN && transition->to != RA_DRAFT && timed[0] &&
 			 (isnull || times[1] == proposed ||
-			  (times[1] < times[0] && (has_drafts || (!transition->forced && takes_room(screen->rs, times[0]))))))
+			  (times[1] < times[0] &&
+			   (has_drafts || (!transition->forced && takes_room(screen->rs, rows, times[0]))))))
 		time = times[0];		/* keep the stored time, since the application may be saving a
 								 * stale copy */
 	else if (timed[1])
@@ -112,7 +115,7 @@ time_within_limits(const RaScreen *screen, RaRow rows[2], int64 time)
 		in_key |= rs->fs.key.attnos[k] == rs->fs.time_attno;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (!rule->is_limit || !(is_retry || ra_has_left_window(rule, time)) ||
+		if (!ra_limit_has_window(rule) || !(is_retry || ra_has_left_window(rule, &rows[1], time)) ||
 			(is_paid && !ra_rises_under_limit(rs, rule, &rows[0], &rows[1])))
 			continue;
 		if ((!in_key || rs->lifecycle.conditions[RA_IF_DRAFT] != 0) && !(is_paid && time <= now - LONGEST_AUTHORIZATION))
@@ -170,7 +173,8 @@ ra_rises_too_late(const RaRuleSet *rs, RaRow rows[2])
 		return false;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (rule->is_limit && ra_has_left_window(rule, time) && ra_rises_under_limit(rs, rule, &rows[0], &rows[1]))
+		if (rule->is_limit && ra_has_left_window(rule, &rows[1], time) &&
+			ra_rises_under_limit(rs, rule, &rows[0], &rows[1]))
 			return true;
 	}
 	return false;
@@ -194,7 +198,7 @@ ra_check_event_time(const RaRuleSet *rs, TupleTableSlot *old, TupleTableSlot *ro
 	{
 		if (ra_keeps_time(before, time))
 			return;
-		if (!may_move && (time < before || is_future) && takes_room(rs, before))
+		if (!may_move && (time < before || is_future) && takes_room(rs, read_row(fs, old), before))
 			ereport(ERROR,
 					(errcode(ERRCODE_DATETIME_VALUE_OUT_OF_RANGE),
 					 errmsg("the event time of a row of table \"%s\" cannot be moved", get_rel_name(fs->relid)),
@@ -208,7 +212,8 @@ ra_check_event_time(const RaRuleSet *rs, TupleTableSlot *old, TupleTableSlot *ro
 			"within five minutes of the server's clock.";
 	else if (!(ra_owns_relation(fs->relid, GetUserId()) &&
 			   ra_owns_relation(fs->relid, GetOuterUserId())) &&
-			 misses_window(rs, time) && ra_read_options(fs->stream_id, NULL).payload == NULL)
+			 misses_window(rs, read_row(fs, row), time) &&
+			 ra_read_options(fs->stream_id, NULL).payload == NULL)
 		rule = "Only the table's owner may date a payment in the future, "
 			"or before the present window of a limit.";
 	else
@@ -226,7 +231,7 @@ ra_check_event_time(const RaRuleSet *rs, TupleTableSlot *old, TupleTableSlot *ro
  * a time zone may hold local times, so the present of any zone is accepted.
  */
 static bool
-misses_window(const RaRuleSet *rs, int64 time)
+misses_window(const RaRuleSet *rs, const RaRow *row, int64 time)
 {
 	TimestampTz now = GetCurrentTimestamp();
 
@@ -235,8 +240,8 @@ misses_window(const RaRuleSet *rs, int64 time)
 		return false;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (rule->is_limit && rule->status == RA_RULE_ACTIVE &&
-			(time > now || ra_has_left_window(rule, time)))
+		if (ra_limit_has_window(rule) && rule->status == RA_RULE_ACTIVE &&
+			(time > now || ra_has_left_window(rule, row, time)))
 			return true;
 	}
 	return false;
@@ -244,29 +249,48 @@ misses_window(const RaRuleSet *rs, int64 time)
 
 /* Is a row of this time in the present window of a limit? */
 static bool
-takes_room(const RaRuleSet *rs, int64 time)
+takes_room(const RaRuleSet *rs, const RaRow *row, int64 time)
 {
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (rule->is_limit && !ra_has_left_window(rule, time))
+		if (ra_limit_has_window(rule) && !ra_has_left_window(rule, row, time))
 			return time <= GetCurrentTimestamp() + CLOCK_TOLERANCE;
 	}
 	return false;
 }
 
-/*
- * Set *time to the event time of a stored row, which may be in a partition.  Returns false if it
- * has none.
- */
+/* Set *time to the event time of a stored row.  Returns false if it has none. */
 static bool
 read_time(const RaFeatureSet *fs, TupleTableSlot *slot, int64 *time)
 {
-	int			attno = slot->tts_tableOid == fs->relid ? fs->time_attno :
-		SPI_fnumber(slot->tts_tupleDescriptor, NameStr(TupleDescAttr(fs->row->tts_tupleDescriptor, fs->time_attno - 1)->attname));
-	bool		isnull = true;
-	Datum		value = attno > 0 ? slot_getattr(slot, attno, &isnull) : 0;
+	bool		isnull;
+	Datum		value = read_column(fs, slot, fs->time_attno, &isnull);
 
 	return !isnull && ra_time_value(fs, value, time);
+}
+
+/* Return the captured columns of a stored row */
+static RaRow *
+read_row(const RaFeatureSet *fs, TupleTableSlot *slot)
+{
+	RaRow	   *row = palloc0(sizeof(RaRow));
+
+	row->values = palloc(fs->ncaptured * sizeof(Datum));
+	row->nulls = palloc(fs->ncaptured * sizeof(bool));
+	for (int i = 0; i < fs->ncaptured; i++)
+		row->values[i] = read_column(fs, slot, fs->captured[i], &row->nulls[i]);
+	return row;
+}
+
+/* Return a column of the root table from a stored row, which may be in a partition */
+static Datum
+read_column(const RaFeatureSet *fs, TupleTableSlot *slot, int attno, bool *isnull)
+{
+	if (slot->tts_tableOid != fs->relid)
+		attno = SPI_fnumber(slot->tts_tupleDescriptor,
+							NameStr(TupleDescAttr(fs->row->tts_tupleDescriptor, attno - 1)->attname));
+	*isnull = true;
+	return attno > 0 ? slot_getattr(slot, attno, isnull) : 0;
 }
 
 /*

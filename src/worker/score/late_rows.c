@@ -71,7 +71,7 @@ static MemoryContext step_cxt = NULL;
 static bool compare_limit(Comparison *comparison, int r);
 static bool compare_rule(Comparison *comparison, int r);
 static bool compare_with_scored(Comparison *comparison, int r);
-static int64 last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond);
+static int64 last_time_in_reach(const RaFeature *feature, const RaRow *row, int64 beyond);
 static bool is_covered(const RaBatchEvent *event, const RaBatchEvent *last);
 static const RaBatchEvent *last_event_at(const Comparison *comparison, const RaRule *rule,
 										 int lookup, int64 time);
@@ -118,7 +118,8 @@ bool
 ra_late_rows_wanted(const RaRuleSet *rs, const RaBatchEvent *event)
 {
 	return event->overtaken || (rs->has_limits && event->unchecked) ||
-		(may_be_late(event) && (event->ruling == NULL || (rs->has_limits && rs->fs.nreferences > 0)));
+		(may_be_late(event) && (event->ruling == NULL || rs->has_warnings ||
+								(rs->has_limits && rs->fs.nreferences > 0)));
 }
 
 void
@@ -154,6 +155,12 @@ ra_late_rows_compare(RaStream *stream, RaBatchEvent *event, RaFeatureResult *res
 				compare_with_scored(&comparison, r);
 		if (fires)
 			later = bms_add_members(later, rule->features);
+	}
+	for (int r = 0; rs->has_warnings && may_be_late(event) && r < rs->nrules; r++)
+	{
+		if (rs->rules[r].warns_of != NULL && !bms_overlap(rs->rules[r].features, later) &&
+			compare_with_scored(&comparison, r))
+			later = bms_add_members(later, rs->rules[r].features);
 	}
 	if (later == NULL)
 		return;
@@ -195,8 +202,9 @@ compare_limit(Comparison *comparison, int r)
 							USECS_PER_DAY, &until))
 		until = PG_INT64_MAX - 1;
 	n = ra_batch_later_times(feed, event, feature, until, true, times, LIMIT_TIMES);
-	if (n > 0 && ra_feature_lower(feature, times[n - 1]) >= time)
-		n = ra_batch_later_times(feed, event, feature, last_time_in_reach(feature, time, times[n - 1]),
+	if (n > 0 && ra_feature_lower(feature, &event->row, times[n - 1]) >= time)
+		n = ra_batch_later_times(feed, event, feature,
+								 last_time_in_reach(feature, &event->row, times[n - 1]),
 								 true, times, LIMIT_TIMES);
 	while (--n >= 0)
 	{
@@ -271,9 +279,9 @@ compare_with_scored(Comparison *comparison, int r)
 		 * If the row is outside the last payment's window, sample only the payments whose windows
 		 * contain it.
 		 */
-		if (n > 0 && ra_feature_lower(feature, times[n - 1]) >= event->row.time)
+		if (n > 0 && ra_feature_lower(feature, &event->row, times[n - 1]) >= event->row.time)
 			n = ra_batch_later_times(&stream->feed, event, feature,
-									 last_time_in_reach(feature, event->row.time, times[n - 1]),
+									 last_time_in_reach(feature, &event->row, times[n - 1]),
 									 true, times, RULE_TIMES);
 		while (--n >= 0)
 		{
@@ -286,19 +294,19 @@ compare_with_scored(Comparison *comparison, int r)
 }
 
 /*
- * Return the last time whose window contains "time", by bisection.  "beyond" is a later time whose
+ * Return the last time whose window contains the row, by bisection.  "beyond" is a later time whose
  * window does not.
  */
 static int64
-last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
+last_time_in_reach(const RaFeature *feature, const RaRow *row, int64 beyond)
 {
-	int64		last = time;
+	int64		last = row->time;
 
 	while (beyond - 1 > last)
 	{
 		int64		middle = last + (int64) (((uint64) beyond - last) / 2);
 
-		if (ra_feature_lower(feature, middle) < time)
+		if (ra_feature_lower(feature, row, middle) < row->time)
 			last = middle;
 		else
 			beyond = middle;
@@ -390,7 +398,8 @@ adds_to_rule(RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64
 	RaFeatureSet *fs = &rs->fs;
 	bool		adds = false;
 
-	if (!raises_alert(rs, rule) || rule->models != NULL || rule->changing)
+	if (!(raises_alert(rs, rule) || rule->warns_of != NULL) || rule->models != NULL ||
+		rule->changing)
 		return false;
 	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
 	{
@@ -413,7 +422,7 @@ adds_to_rule(RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64
 			(feature->written != RA_AGG_SUM ||
 			 ra_summand_compare(ra_feature_measure(fs, feature), value, NULL) > 0) &&
 			(feature->since < 0 || rule->is_limit) &&
-			ra_feature_lower(feature, time) < event->row.time;
+			ra_feature_lower(feature, &event->row, time) < event->row.time;
 	}
 	return adds;
 }
@@ -459,10 +468,10 @@ fires_later(Comparison *comparison, int r, int64 time)
 	ra_score_chosen(rs, bms_make_singleton(r), &score);
 	rule->evaluated = evaluated;
 	rule->fired = fired;
-	if (score.nfired > 0)
+	if (score.nfired + score.nshadow > 0)
 		copy_features(comparison, rule->features, true);
 	MemoryContextSwitchTo(caller);
-	return score.nfired > 0;
+	return score.nfired + score.nshadow > 0;
 }
 
 /*

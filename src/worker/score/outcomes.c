@@ -130,7 +130,9 @@ ra_outcomes_count_update(RaStream *stream, const RaBatchEvent *event)
 		ra_row_store(fs, &event->old);
 		if (classify_row(rs, rule) == RA_ROW_FILTERED)
 			ra_inputs_count_for_limit(fs, rule->expr.id,
-									  event->row.time <= ra_feature_lower(rule->limit.feature, event->came) ?
+									  ra_limit_has_window(rule) && event->row.time <=
+									  ra_feature_lower(rule->limit.feature, &event->row,
+													   event->came) ?
 									  RA_ROW_LATE : RA_ROW_COUNTED);
 	}
 }

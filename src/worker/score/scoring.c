@@ -47,6 +47,7 @@
 #include "worker/score/scoring.h"
 #include "worker/score/timers.h"
 #include "worker/score/unchecked.h"
+#include "worker/score/warnings.h"
 #include "worker/state/failure.h"
 #include "worker/state/streams.h"
 #include "worker/stats/inputs.h"
@@ -112,6 +113,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 
 	ra_failure_stream(stream);
 	ra_alert_begin();
+	ra_warnings_begin();
 	ra_alert_forget_features();
 	if (stream->feed.forget)
 		ra_apply_forget(&stream->feed);
@@ -199,7 +201,7 @@ find_quiet_events(const RaRuleSet *rs)
 		return rs->rescored == NIL ? RA_QUIET_CHANGES : 0;
 	for (int i = 0; i < rs->nrules; i++)
 		any_active |= rs->rules[i].status == RA_RULE_ACTIVE;
-	return RA_QUIET_SCREENED | (any_active ? 0 : RA_QUIET_INSERTS) |
+	return (rs->has_warnings ? 0 : RA_QUIET_SCREENED) | (any_active ? 0 : RA_QUIET_INSERTS) |
 		(any_active && (rs->rescored != NIL || rs->lifecycle.declared) ? 0 : RA_QUIET_CHANGES);
 }
 
@@ -209,6 +211,7 @@ write_alerts(void)
 	int			written = ra_alert_write(true);
 
 	ra_alert_complete_features();
+	ra_warnings_write();
 	ra_alert_begin();
 	return written;
 }
@@ -309,9 +312,12 @@ keep_ruling(RaStream *stream, RaRulings *rulings, RaBatchEvent *event, RaFeature
 	ResetExprContext(rs->fs.econtext);
 	ra_row_store(&rs->fs, &event->row);
 	ra_batch_features(&stream->feed, event, results);
+	ra_score_begin(score);
 	stands = !is_sampled(rs, &event->row) && ra_rulings_accept(rulings, event, score);
 	if (stands)
 		note_scored(stream, event, NULL);
+	if (stands && rs->has_warnings && !event->refused)
+		ra_warnings_note(rs, &event->row, score);
 	MemoryContextSwitchTo(old);
 	event->wanted = NULL;
 	event->reads = NULL;
@@ -394,6 +400,8 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	ra_timers_owe(rs, &event->row, score);
 	ra_idle_limits(rs, false);
 	note_scored(stream, event, score);
+	if (rs->has_warnings && !event->refused)
+		ra_warnings_note(rs, &event->row, score);
 	if (event->ruling != NULL && event->ruling->raised && score->decision != RA_DENY &&
 		!(rs->has_reviews && score->decision == RA_REVIEW))
 		return;

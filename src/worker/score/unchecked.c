@@ -144,7 +144,7 @@ static bool
 is_in_reach(const Generation *generation, const RaFeature *feature, const RaBatchEvent *event)
 {
 	return event->xid < generation->horizon &&
-		event->row.time > ra_feature_lower(feature, generation->earliest);
+		event->row.time > ra_feature_lower(feature, &event->row, generation->earliest);
 }
 
 /* May an earlier comparison for this entity have missed the row while it was being reinserted? */

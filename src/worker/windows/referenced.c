@@ -236,7 +236,7 @@ start_of_limits(const RaRuleSet *rs, const RaReference *reference)
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
 		if (rule->status == RA_RULE_ACTIVE && ra_limit_is_joined(rs, rule, 1U << (reference - rs->fs.references)))
-			start = Min(start, ra_feature_lower(rule->limit.feature, GetCurrentTimestamp()) + 1);
+			start = Min(start, ra_present_lower(rule->limit.feature, NULL) + 1);
 	}
 	return start;
 }

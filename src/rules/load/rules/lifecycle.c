@@ -52,7 +52,8 @@ ra_without_drafts(const RaLoader *loader, RaFeatureRow *row)
 					 forced != NULL ? forced : "false");
 	copy = memcpy(palloc(sizeof(RaFeatureRow)), row, sizeof(RaFeatureRow));
 	copy->filter = unless_draft(row->filter, draft);
-	if (row->since != NULL && ra_calendar_zone(row->since) == NULL)
+	if (row->since != NULL && ra_calendar_zone_name(row->since) == NULL &&
+		!ra_is_calendar_call(row->since))
 		copy->since = unless_draft(row->since, draft);
 	return copy;
 }

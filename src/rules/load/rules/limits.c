@@ -12,6 +12,8 @@
 #include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
 
 #include "features/define/effect.h"
 #include "rules/load/rules/limits.h"
@@ -23,6 +25,7 @@
 
 static Node *argument(Node *call, int position);
 static Node *reverse(Node *adds);
+static bool is_active_limit(const RaRuleSet *rs, const char *name);
 static const RaFeature *find_feature(const RaFeatureSet *fs, const char *name);
 
 void
@@ -53,6 +56,22 @@ ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition, Oid owner)
 		((NamedArgExpr *) named)->arg = (Expr *) ra_override_maximum(loader, rule, maximum, owner);
 }
 
+void
+ra_load_warning(RaLoader *loader, RaRule *rule, Node *condition, Oid owner)
+{
+	FuncExpr   *call = (FuncExpr *) condition;
+	Const	   *name;
+
+	if (!IsA(call, FuncExpr) || strcmp(get_func_name(call->funcid), "near_limit") != 0 ||
+		get_func_namespace(call->funcid) != get_namespace_oid("risk_alert", false))
+		return;
+	name = linitial(call->args);
+	if (!IsA(name, Const) || name->constisnull || IsA(lsecond(call->args), NamedArgExpr))
+		return;
+	rule->warns_of = MemoryContextStrdup(loader->rs->fs.cxt, TextDatumGetCString(name->constvalue));
+	lsecond(call->args) = ra_override_maximum(loader, rule, lsecond(call->args), owner);
+}
+
 /*
  * Make a limit's reason show the overridden maximum.  This relies on _limit_parts(), which ends the reason with
  * concat(used, ' is over the limit of ', maximum).
@@ -63,7 +82,8 @@ ra_override_in_reason(RaLoader *loader, const RaRule *rule, Node *reason, Oid ow
 	Node	   *last = IsA(reason, CaseExpr) ? (Node *) ((CaseExpr *) reason)->defresult : reason;
 	List	   *parts = IsA(last, FuncExpr) ? ((FuncExpr *) last)->args : NIL;
 
-	if (rule->is_limit && list_length(parts) == 3 && exprType(lthird(parts)) == NUMERICOID)
+	if ((rule->is_limit || rule->warns_of != NULL) && list_length(parts) == 3 &&
+		exprType(lthird(parts)) == NUMERICOID)
 		lthird(parts) = ra_override_maximum(loader, rule, lthird(parts), owner);
 }
 
@@ -78,6 +98,11 @@ ra_link_limits(RaRuleSet *rs)
 		Bitmapset  *features = NULL;
 		const RaMeasure *measure;
 
+		if (rule->warns_of != NULL && is_active_limit(rs, rule->warns_of))
+			rule->limit.feature = find_feature(fs, rule->warns_of);
+		if (rule->limit.feature == NULL)
+			rule->warns_of = NULL;
+		rs->has_warnings |= rule->warns_of != NULL;
 		if (!rule->is_limit)
 			continue;
 		rule->limit.feature = find_feature(fs, rule->expr.name);
@@ -138,6 +163,17 @@ reverse(Node *adds)
 								  exprType(linitial(test->args)), exprType(lsecond(test->args)));
 	test->opfuncid = InvalidOid;
 	return OidIsValid(test->opno) ? (Node *) test : makeBoolConst(false, false);
+}
+
+static bool
+is_active_limit(const RaRuleSet *rs, const char *name)
+{
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit && strcmp(rule->expr.name, name) == 0)
+			return rule->status == RA_RULE_ACTIVE;
+	}
+	return false;
 }
 
 /* Return the feature of this name, or NULL if it could not be loaded */

@@ -12,6 +12,9 @@
 /* Compile a limit's maximum, filter and tests of the amount, and make its parsed condition obey overrides */
 extern void ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition, Oid owner);
 
+/* If the condition is a call of near_limit(), set rule->warns_of and make it obey overrides */
+extern void ra_load_warning(RaLoader *loader, RaRule *rule, Node *condition, Oid owner);
+
 /* If the rule is a limit, make the parsed expression of its reason show the overridden maximum */
 extern void ra_override_in_reason(RaLoader *loader, const RaRule *rule, Node *reason, Oid owner);
 

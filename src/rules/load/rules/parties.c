@@ -255,7 +255,7 @@ ra_link_party_rules(RaLoader *loader)
 Node *
 ra_override_maximum(RaLoader *loader, const RaRule *limit, Node *maximum, Oid owner)
 {
-	const char *name = limit->expr.name;
+	const char *name = limit->warns_of != NULL ? limit->warns_of : limit->expr.name;
 	const char *entity = entity_text(loader, name);
 	CoalesceExpr *either = makeNode(CoalesceExpr);
 	Node	   *test;
