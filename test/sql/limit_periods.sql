@@ -7,6 +7,7 @@
 CREATE SCHEMA periods;
 SET search_path = periods, risk_alert;
 SET timezone = 'UTC';
+SET datestyle = 'ISO';
 SET client_min_messages = warning;
 SELECT setseed(0.109);
 
@@ -59,9 +60,6 @@ BEGIN
 EXCEPTION WHEN SQLSTATE 'RA001' THEN
     RETURN false;
 END $$;
-CREATE VIEW totals AS
-    SELECT b.kind, b.card, b.period, sum(p.amount) AS total
-      FROM bounds b JOIN lp_pay p ON (p.kind, p.card) = (b.kind, b.card) AND p.at <@ b.period GROUP BY 1, 2, 3;
 CREATE VIEW running AS
     SELECT p.*, b.period, sum(p.amount) OVER (PARTITION BY b.kind, b.card, b.period ORDER BY p.at) AS used
       FROM bounds b JOIN lp_pay p ON (p.kind, p.card) = (b.kind, b.card) AND p.at <@ b.period;
@@ -86,18 +84,24 @@ BEGIN
 END $$;
 SELECT count(*) FILTER (WHERE passed) > 400, count(*) FILTER (WHERE NOT passed) > 100 FROM tries;
 SELECT * FROM tries WHERE fits <> passed;
+CREATE TABLE totals AS
+    SELECT b.kind, b.card, b.period, sum(p.amount) AS total
+      FROM bounds b JOIN lp_pay p ON (p.kind, p.card) = (b.kind, b.card) AND p.at <@ b.period GROUP BY 1, 2, 3;
 
 -- claim: each period that has reached the share has one alert, which is about no payment
 SELECT drain();
-CREATE VIEW warnings AS SELECT * FROM alerts WHERE stream = 'lp_pay' AND lead_rule LIKE '%\_warning';
+CREATE VIEW warnings AS SELECT * FROM alerts WHERE stream = 'lp_pay' AND lead_rule LIKE '%:warning';
 SELECT count(*) > 100, count(*) = (SELECT count(*) FROM totals WHERE total >= 80), count(event_key) FROM warnings;
 SELECT * FROM totals t
  WHERE (total >= 80)::int <> (SELECT count(*) FROM warnings w WHERE w.entity = format('kind=%s, card=%s', t.kind, t.card) AND w.event_time <@ t.period);
-SELECT count(*) FROM alerts WHERE stream = 'lp_pay' AND lead_rule NOT LIKE '%\_warning';
+SELECT count(*) FROM alerts WHERE stream = 'lp_pay' AND lead_rule NOT LIKE '%:warning';
 
--- claim: limit_status() has the period's total, and its end
+-- claim: limit_status() has the period's total, and frees room when a period with less begins
 SELECT t.*, s.* FROM totals t, limit_status('lp_pay', kind, jsonb_build_object('kind', kind, 'card', card, 'at', upper(period) - interval '1 microsecond')) s
- WHERE (s.used, s."left", s.frees_at) IS DISTINCT FROM (total, 100 - total, upper(period));
+ WHERE (s.used, s."left", s.frees_at) IS DISTINCT FROM (total, 100 - total, (
+           SELECT min(upper(u.period)) FROM totals u
+            WHERE (u.kind, u.card) = (t.kind, t.card) AND u.period >= t.period AND NOT EXISTS (
+                SELECT FROM totals v WHERE (v.kind, v.card, lower(v.period)) = (t.kind, t.card, upper(u.period)) AND v.total >= t.total)));
 
 -- claim: check_limits() and backtests find the rows that exceed a lower maximum
 SELECT count(*) FROM check_limits('lp_pay');
@@ -115,7 +119,7 @@ SELECT card, passes(format('INSERT INTO lp_pay VALUES (%s, ''month_billed'', %s,
        limit_left('lp_pay', 'month_billed', jsonb_build_object('kind', 'month_billed', 'card', card))
   FROM generate_series(5, 10) card;
 
--- claim: an UPDATE is checked in the customer's own period, and only the owner may date a payment before it
+-- claim: an UPDATE is checked in the customer's own period
 INSERT INTO holders VALUES (11, 'Asia/Tokyo', date_trunc('minute', now()) - interval '2 hours');
 INSERT INTO lp_pay VALUES (-20, 'week_billed', 11, 70, now() - interval '3 hours'), (-21, 'week_billed', 11, 60, now() - interval '1 hour');
 SELECT passes('UPDATE lp_pay SET amount = 71 WHERE id = -21'), passes('UPDATE lp_pay SET amount = 70 WHERE id = -21'),
@@ -163,11 +167,11 @@ SELECT zone, limit_left('lp_once', 'single', '{"card": 11}') FROM limits WHERE s
 SELECT drop_limit('lp_once', 'single'), alter_screen('lp_once', decision_column => 'decision', on_deny => 'mark');
 SELECT create_limit('lp_once', 'yearly', 'card', 'amount', maximum => 100, since => 'year', anchor => '2001-07-01', refunds => true, warn_at => 0.8);
 SELECT override_limit('lp_once', 'yearly', '{"card": 21}', 200, note => 'a good customer');
-CREATE VIEW near AS SELECT entity, severity, reasons -> 0 ->> 'text' FROM alerts WHERE stream = 'lp_once' AND lead_rule = 'yearly_warning' ORDER BY 1;
+CREATE VIEW near AS SELECT entity, severity, reasons -> 0 ->> 'text' FROM alerts WHERE stream = 'lp_once' AND lead_rule = 'yearly:warning' ORDER BY 1;
 INSERT INTO lp_once VALUES (20, 20, 80), (21, 21, 159), (22, 22, 101), (23, 23, 10) RETURNING decision;
 SELECT drain();
 SELECT * FROM near;
-SELECT count(resolve(alert_id, 'false_positive')) FROM alerts WHERE lead_rule = 'yearly_warning';
+SELECT count(resolve(alert_id, 'false_positive')) FROM alerts WHERE lead_rule = 'yearly:warning';
 INSERT INTO lp_once VALUES (24, 20, -50), (25, 20, 60), (26, 21, 1) RETURNING decision;
 UPDATE lp_once SET amount = 90 WHERE id = 23;
 SELECT drain();
@@ -199,8 +203,8 @@ SELECT card, array_agg(day ORDER BY day) FILTER (WHERE passed)
   FROM (SELECT card, day::date, passes(format('INSERT INTO lp_days VALUES (DEFAULT, %s, 1, %L)', card, day::date)) AS passed
           FROM unnest('{2,5}'::int[]) card, generate_series(timestamp '2024-01-30', '2024-05-01', '1 day') day) t
  GROUP BY card ORDER BY card;
-SELECT frees_at AT TIME ZONE 'America/New_York' FROM limit_status('lp_days', 'monthly', '{"card": 2, "day": "2024-03-01"}');
-SELECT frees_at AT TIME ZONE 'America/Santiago' FROM limit_status('lp_days', 'billed', '{"card": 5, "day": "2024-02-29"}');
+SELECT frees_at AT TIME ZONE 'America/New_York' FROM limit_status('lp_days', 'monthly', '{"card": 2, "day": "2024-05-01"}');
+SELECT frees_at AT TIME ZONE 'America/Santiago' FROM limit_status('lp_days', 'billed', '{"card": 5, "day": "2024-04-30"}');
 SELECT count(*) FROM check_limits('lp_days');
 SET client_min_messages = error;
 SELECT sum(fired) FROM backtest('lp_days', '2020-01-01');

@@ -127,6 +127,8 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_late_rows_begin(&stream->feed);
 	ra_overtaken_begin(&stream->order, stream->stream_id);
 	ra_unchecked_score_changes(stream);
+	if (rs->has_warnings)
+		ra_warnings_score_updates(rs, &stream->feed);
 	ra_events_settle(stream);
 	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
 	ra_referenced_mend(rs, &stream->feed, snapshot, skip);
@@ -394,7 +396,7 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	 * it was screened.
 	 */
 	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
-		rule->idle = (event->limits_only && !rule->is_limit) ||
+		rule->idle = (event->limits_only && !rule->is_limit && rule->warns_of == NULL) ||
 			(rule->idle && !ra_limit_is_joined(rs, rule, PG_UINT32_MAX));
 	ra_score_predicted(rs, score);
 	ra_timers_owe(rs, &event->row, score);

@@ -39,6 +39,19 @@ ra_warnings_begin(void)
 }
 
 void
+ra_warnings_score_updates(const RaRuleSet *rs, RaFeed *feed)
+{
+	for (RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
+	{
+		if (event->op != RA_OP_UPDATE || event->score || !event->usable || !event->row.timed ||
+			event->refused ||
+			!bms_overlap(ra_changed_columns(&rs->fs, &event->old, &event->row), rs->limit_columns))
+			continue;
+		event->score = event->limits_only = event->within_limits = true;
+	}
+}
+
+void
 ra_warnings_note(RaRuleSet *rs, const RaRow *row, const RaScore *score)
 {
 	MemoryContext cxt = CurrentMemoryContext;
