@@ -51,3 +51,5 @@ DROP INDEX IF EXISTS risk_alert.alert_change_alert;
 ALTER TABLE IF EXISTS risk_alert.rule ADD COLUMN approvals int;
 ALTER TABLE IF EXISTS risk_alert.review ADD COLUMN first_approver name, ADD COLUMN first_login name,
     ADD COLUMN first_approved_at timestamptz, ADD COLUMN first_revision int;
+
+ALTER TABLE risk_alert.rule_set ADD COLUMN screens jsonb, ADD COLUMN digest text, ADD COLUMN imported jsonb;

@@ -3,12 +3,12 @@
 DO $locks$
 DECLARE
     -- these get triggers or indexes, and can still be read
-    written CONSTANT name[] := '{stream,list_change,rule_set,list_entry,list_past,erasure,row_move}';
+    written CONSTANT name[] := '{stream,list_change,list_entry,list_past,erasure,row_move}';
     altered CONSTANT name[] := '{queue_lane,feature,rule,alert,alert_event,alert_change,proposal,snooze,stream_option,'
                                'clearance,followed,review,refused_event,cluster_stream,sanctioned_names,reference,'
                                'stream_stat,party_action,dropped_screen,destination,delivery,sanctions_list,'
                                'alert_count,alert_counted,rule_stat,global_commit,global_epoch,global_finished,'
-                               'paxos_forgotten}';
+                               'paxos_forgotten,rule_set}';
     before CONSTANT text := current_setting('lock_timeout');
     command text;
 BEGIN

@@ -563,9 +563,8 @@ AS $$
 DECLARE
     needed text;
 BEGIN
-    UPDATE risk_alert.rule_set r
-       SET definition = COALESCE(risk_alert_internal._definition(r.stream_id), '{"unwatched": true}')
-     WHERE r.stream_id = NEW.stream_id AND r.version = NEW.version AND r.definition IS NULL;
+    PERFORM risk_alert_internal._write_version(r.stream_id, r.version) FROM risk_alert.rule_set r
+      WHERE r.stream_id = NEW.stream_id AND r.version = NEW.version AND r.definition IS NULL;
     IF risk_alert_internal._approval_required() THEN
         PERFORM risk_alert_internal._check_approval(NEW.stream_id, NEW.version);
     END IF;

@@ -40,7 +40,9 @@ DECLARE
       create_rule() alter_rule() drop_rule() _create_rule() _alter_rule() _drop_rule()
       set_deadline() set_breaker() _set_breaker() set_audit_sample() _set_audit_sample()
       create_list() drop_list() _create_list() _drop_list() grant_list() revoke_list() _grant_list()
-      import_rules() _import_rules() restore_rule_set() _restore_rule_set()
+      plan_rules() _plan_rules() _try_import() _describe_changes() _describe_decisions() _compare_decisions() _lacking()
+      _document_objects() _file_attributes() _file_defaults() _parse_document() _exported_json() _check_document() _table_named()
+      import_rules() _import_document() _import_rules() restore_rule_set() _restore_rule_set()
       _check_proposed_statements() _begin_trial() _end_trial() _propose_changes()
       approve_changes() _approve_changes() list_entries=arwd'],
     ['risk_alert_admin', '_lock_configuration()'],
@@ -103,7 +105,7 @@ DECLARE
      'models predict() predict_rows()
       features rules lists list_history list_page() latest_list_changes()
       rule_set_history _aggregate() _aggregate_parts() feature_sql()
-      stream_references export_rules() rule_set_diff() proposals proposal_diff()
+      stream_references export_rules() stream_rules() rule_set_diff() proposals proposal_diff()
       alerts open_alerts alert_events alert_history refused_events
       rule_quality() _rule_quality() rule_overlap() missed_estimate()
       alerts_since() alerts_cursor() snoozes deadlines

@@ -306,8 +306,14 @@ CREATE TABLE risk_alert.rule_set (
     xid         xid8 NOT NULL DEFAULT pg_current_xact_id(),
     definition  jsonb,
     epoch       bigint,
+    screens     jsonb,
+    digest      text,
+    imported    jsonb,
     PRIMARY KEY (stream_id, version)
 );
+COMMENT ON COLUMN risk_alert.rule_set.screens IS 'the stream''s screens at that time; NULL for a version from before 0.7';
+COMMENT ON COLUMN risk_alert.rule_set.digest IS 'the attribute "based_on" that an export of this version has';
+COMMENT ON COLUMN risk_alert.rule_set.imported IS 'if a file with this content was imported: by whom, and its "based_on" if that is known here';
 COMMENT ON TABLE risk_alert.rule_set IS 'every published version of every stream''s configuration; see view rule_set_history';
 COMMENT ON COLUMN risk_alert.rule_set.stream_id IS 'number of the stream, which may be gone';
 COMMENT ON COLUMN risk_alert.rule_set.stream IS 'its name then';

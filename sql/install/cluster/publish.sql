@@ -202,7 +202,8 @@ DECLARE
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
 BEGIN
     version := s.version;
-    definition := risk_alert_internal._with_files(s.stream_id, risk_alert_internal._definition(s.stream_id));
+    definition := risk_alert_internal._with_files(s.stream_id, risk_alert_internal._definition(s.stream_id))
+                  || jsonb_build_object('origin', risk_alert_internal._origin(s));
     lists := risk_alert_internal._lists_of(definition);
 END
 $$;
@@ -272,9 +273,9 @@ BEGIN
     PERFORM risk_alert_internal._copy_publishers_actions() WHERE risk_alert_internal._is_spread(s);
 
     -- now, since the transaction may go on to change it
-    UPDATE risk_alert.rule_set u
-       SET epoch = new_epoch, definition = risk_alert_internal._definition(s.stream_id)
-     WHERE u.stream_id = s.stream_id AND u.version = s.version;
+    UPDATE risk_alert.rule_set u SET epoch = new_epoch WHERE u.stream_id = s.stream_id AND u.version = s.version;
+    PERFORM risk_alert_internal._write_version(s.stream_id, s.version);
+    PERFORM risk_alert_internal._store_origin(s, wanted -> 'origin');
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._install_publication(text, bigint, jsonb, bigint, regrole) IS

@@ -26,6 +26,10 @@ BEGIN
     PERFORM risk_alert_internal._migrate_screen(s);
     PERFORM risk_alert_internal._migrate_holds(s);
     PERFORM risk_alert_internal._migrate_names(s);
+    UPDATE risk_alert.rule_set v
+       SET screens = risk_alert_internal._screen_list(s),
+           digest = risk_alert_internal._digest_of(risk_alert_internal._document(risk_alert_internal._whole_definition(s)))
+      FROM risk_alert.stream t WHERE t.stream_id = s.stream_id AND (v.stream_id, v.version) = (t.stream_id, t.version);
     PERFORM risk_alert_internal._rules_run_as_this_role(s.stream_id);
     PERFORM risk_alert_internal._note_tables(ARRAY[s.stream_id]);
     PERFORM risk_alert_internal._invalidate_rules(s.stream_id);

@@ -36,13 +36,12 @@ DECLARE
 BEGIN
     pack := CASE WHEN content ~ '^\s*\{' THEN content ELSE risk_alert_internal._exported_json(content) END;
     PERFORM risk_alert_internal._check_attributes('pack', pack,
-        '{"description": "string", "prefix": "string", "event_time": "string", "columns": "array",
-          "features": "ARRAY", "rules": "ARRAY", "references": "array", "models": "array", "files": "array",
-          "review_at": "number", "deny_at": "number", "suppress": "string", "audit_share": "number",
-          "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string",
-          "review_within": "string", "on_review_timeout": "string", "parties": "object",
-          "draft": "string", "paid": "string", "void": "string", "forced": "string", "reads_decision": "boolean"}');
-    pack := jsonb_strip_nulls(pack - 'files');
+        (risk_alert_internal._file_attributes() -> 'stream')::jsonb || '{"description": "string", "prefix": "string", "columns": "array"}');
+    pack := '{"features": [], "rules": []}' || jsonb_strip_nulls(pack - 'files');
+    IF pack ?| '{limits,sanctions}' OR NOT pack @? '$.rules[*]' THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'a pack must have rules, and no limits or sanctions checks',
+            HINT = 'Remove them from the file, or apply it with risk_alert.import_rules().';
+    END IF;
     FOREACH kind IN ARRAY '{column,reference,feature,rule}'::text[] LOOP
         PERFORM risk_alert_internal._check_names(
             kind, ARRAY(SELECT e ->> 'name' FROM jsonb_array_elements(pack -> (kind || 's')) e WHERE e ? 'name'),

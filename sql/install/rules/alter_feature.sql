@@ -30,6 +30,8 @@ DECLARE
     checked record;
     new_definition jsonb;
     wanted jsonb;
+    typed CONSTANT jsonb := jsonb_build_object('entity', entity_columns, 'lookup', lookup_columns, 'aggregate', aggregate,
+                                               'filter', NULLIF(filter_text, ''), 'since', since_text);
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,name', stream_name, feature_name);
     PERFORM risk_alert_internal._check_length('entity', entity_columns);
@@ -96,6 +98,7 @@ BEGIN
                               ELSE '{"filter": null}' || jsonb_strip_nulls(x || new_definition) END)
           FROM jsonb_array_elements(wanted -> 'features') x));
     PERFORM risk_alert_internal._put_definition(stream_name, wanted, caller);
+    PERFORM risk_alert_internal._note_typed(s.stream_id, 'features', f.name, typed);
     PERFORM risk_alert_internal._warn_of_index(s, f.name);
 END
 $$;

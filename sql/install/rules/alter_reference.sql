@@ -48,6 +48,7 @@ BEGIN
                          ORDER BY e.n)
           FROM jsonb_array_elements(wanted -> 'references') WITH ORDINALITY e (x, n)));
     PERFORM risk_alert_internal._put_definition(stream_name, wanted, caller);
+    PERFORM risk_alert_internal._note_typed(s.stream_id, 'references', r.name, jsonb_build_object('match', match, 'order_by', order_by));
     PERFORM risk_alert_internal._warn_of_reference(s, r.name, false);
 END
 $$;

@@ -1,33 +1,5 @@
 -- configuration(): a stream's objects, each with the arguments that would create it.  configure() changes them.
 
-CREATE FUNCTION risk_alert_internal._screen_options(s risk_alert.stream) RETURNS jsonb
-    LANGUAGE plpgsql STABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    screens jsonb := risk_alert_internal._screen_list(s);
-BEGIN
-    IF screens = '[]' THEN
-        RETURN NULL;
-    ELSIF screens @? '$[*] ? (@.other != null)'
-          OR EXISTS (SELECT FROM pg_trigger g
-                      WHERE g.tgrelid = s.relation AND g.tgname = 'risk_alert_screen' AND g.tgenabled <> 'O') THEN
-        RETURN jsonb_build_object('trigger', risk_alert_internal._screen_text(screens));
-    END IF;
-    RETURN (SELECT jsonb_build_object('score_column', quote_ident(o.score_column),
-                                      'decision_column', quote_ident(o.decision_column), 'on_deny', o.on_deny,
-                                      'concurrency', o.concurrency, 'on_failure', o.on_failure,
-                                      'updates', o.updates::text, 'entities', NULLIF(o.entities, '{}')::text)
-                   || jsonb_strip_nulls(jsonb_build_object(
-                          'skipped_column', quote_ident(o.skipped_column),
-                          'result_column', quote_ident(o.result_column),
-                          'timeout', o.timeout || CASE WHEN o.timeout ~ '[a-z] *$' THEN '' ELSE 'ms' END))
-              FROM risk_alert_internal._screens(s.relation) c, risk_alert_internal._parse_screen(c.arguments) o);
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._screen_options(risk_alert.stream) IS
-    'internal: a stream''s screen as arguments of add_screen(), or as "trigger" if that function would not make it';
-
 CREATE FUNCTION risk_alert.configuration(stream text) RETURNS TABLE (kind text, name text, options jsonb)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp

@@ -254,6 +254,8 @@ BEGIN
         'delay', risk_alert_internal._interval_text(its_delay), 'source', source_name, 'last', last_events),
         search_path, caller);
     PERFORM risk_alert_internal._leave_out_denied(s, risk_alert_internal._identifier('feature', feature_name), caller);
+    PERFORM risk_alert_internal._note_typed(s.stream_id, 'features', risk_alert_internal._identifier('feature', feature_name), jsonb_build_object(
+        'entity', entity_columns, 'lookup', lookup_columns, 'aggregate', aggregate, 'filter', COALESCE(filter_text, ''), 'since', since_text));
     PERFORM risk_alert_internal._end_change(s.stream_id);
 
     PERFORM risk_alert_internal._warn_of_owner(s.stream_id);
@@ -648,6 +650,8 @@ BEGIN
     PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
     PERFORM risk_alert_internal._change_refusal(s, rule_name, alerts) WHERE alerts IS NOT NULL;
     PERFORM risk_alert_internal._change_approvals(s, rule_name, rule_approvals);
+    PERFORM risk_alert_internal._note_typed(s.stream_id, 'rules', rule_name,
+                                            jsonb_build_object('condition', condition_text, 'reason', reason_text, 'entity', rule_entity));
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
     PERFORM risk_alert_internal._complete_stream(s, caller);
     IF rule_decision = 'approve' THEN
@@ -820,6 +824,8 @@ BEGIN
     PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
     PERFORM risk_alert_internal._change_refusal(s, rule_name, alerts) WHERE alerts IS NOT NULL;
     PERFORM risk_alert_internal._change_approvals(s, rule_name, rule_approvals);
+    PERFORM risk_alert_internal._note_typed(s.stream_id, 'rules', rule_name,
+                                            jsonb_build_object('condition', condition_text, 'reason', reason_text, 'entity', rule_entity));
     PERFORM risk_alert_internal._keep_former(before, rule_rollout IS NOT NULL);
     UPDATE risk_alert.declaration d SET arguments = d.arguments || '{"has_reason": true}'
      WHERE (d.stream_id, d.member, d.name) = (s.stream_id, 'limits', rule_name) AND reason_text <> before.reason;

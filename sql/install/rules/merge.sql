@@ -9,7 +9,7 @@ CREATE FUNCTION risk_alert_internal._objects(definition jsonb)
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT 'setting', s.key, '', 0, s.value, s.value
-      FROM jsonb_each(definition - '{references,features,models,rules,limits,sanctions,files}'::text[]) s
+      FROM jsonb_each(definition - '{references,features,models,rules,limits,sanctions,files,origin}'::text[]) s
     UNION ALL
     SELECT k.kind, o.object ->> 'name', CASE k.kind WHEN 'model' THEN o.object ->> 'status' ELSE '' END, o.place, o.object,
            o.object - '{owner,former_owner}'::text[]

@@ -196,14 +196,9 @@ CREATE FUNCTION risk_alert.proposal_diff(proposal_id bigint)
 AS $$
     SELECT d.*
       FROM risk_alert.proposal p,
-           LATERAL (SELECT kind, name, attribute, a.value, b.value
-                      FROM risk_alert_internal._attributes(p.base) a
-                      FULL JOIN risk_alert_internal._attributes(p.definition) b USING (kind, name, attribute)
-                    UNION ALL
-                    SELECT 'screen', p.stream, 'trigger', risk_alert_internal._screen_text(p.screens -> 'before'),
-                           risk_alert_internal._screen_text(p.screens -> 'after')) d (kind, name, attribute, old, new)
-     WHERE p.proposal_id = proposal_diff.proposal_id AND d.old IS DISTINCT FROM d.new
-     ORDER BY d.kind COLLATE "C", d.name COLLATE "C", d.attribute COLLATE "C"
+           risk_alert_internal._differences(risk_alert_internal._with_screen(p.base, p.screens -> 'before'),
+                                            risk_alert_internal._with_screen(p.definition, p.screens -> 'after')) d
+     WHERE p.proposal_id = proposal_diff.proposal_id
 $$;
 COMMENT ON FUNCTION risk_alert.proposal_diff(bigint) IS
     'shows what a proposal would change, in the format of rule_set_diff()';
@@ -319,7 +314,8 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._create_screen(s, ARRAY(SELECT jsonb_array_elements_text(c -> 'arguments')))
        FROM jsonb_array_elements(p.screens -> 'after') c;
-    new_version := risk_alert_internal._put_rule_set(s, wanted, true, proposer);
+    new_version := risk_alert_internal._put_rule_set(s, risk_alert_internal._with_screen(wanted, risk_alert_internal._screen_list(s)), proposer);
+    PERFORM risk_alert_internal._store_origin(s, p.definition -> 'origin');
     UPDATE risk_alert.proposal t
        SET approved = true, decided_by = pg_get_userbyid(caller), decided_at = clock_timestamp(), version = new_version,
            base = before, definition = risk_alert_internal._definition(s.stream_id)

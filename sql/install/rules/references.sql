@@ -369,6 +369,7 @@ BEGIN
        AND (NOT risk_alert_internal._role_exists(r.owner) OR risk_alert_internal._qualified(r.relation) IS NULL);
     PERFORM risk_alert_internal._add_reference(s, id, table_name, match, order_by, valid_from, search_path, caller);
     PERFORM risk_alert_internal._replace_reference(s, id);
+    PERFORM risk_alert_internal._note_typed(s.stream_id, 'references', id, jsonb_build_object('match', match, 'order_by', order_by));
     IF table_name = s.relation AND num_nonnulls(order_by, valid_from) > 0
        AND NOT risk_alert_internal._expression_tokens(match) && '{<,<=,>,>=,<>,!=}' THEN
         RAISE WARNING 'reference "%" may match the event''s own row', id USING

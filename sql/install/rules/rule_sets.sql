@@ -1,4 +1,4 @@
--- Whole rule sets: their text form for storage elsewhere, comparisons, and earlier states.
+-- Whole rule sets: comparing two definitions, and replacing a stream's definition with one from another time or place.
 
 -- Converts a feature of a definition to the arguments of create_feature().
 CREATE FUNCTION risk_alert_internal._portable_feature(feature jsonb) RETURNS jsonb
@@ -42,7 +42,7 @@ AS $$
         || (SELECT jsonb_strip_nulls(jsonb_build_object('rescore', definition -> 'rescore',
                                                         'references', jsonb_agg(r - 'owner' ORDER BY n)))
               FROM jsonb_array_elements(definition -> 'references') WITH ORDINALITY x (r, n))
-        || jsonb_strip_nulls(jsonb_build_object('limits', definition -> 'limits', 'sanctions', definition -> 'sanctions',
+        || jsonb_strip_nulls(jsonb_build_object('limits', NULLIF(definition -> 'limits', '[]'), 'sanctions', NULLIF(definition -> 'sanctions', '[]'),
                                                 'entity', definition -> 'entity', 'amount', definition -> 'amount',
                                                 'label', definition -> 'label', 'label_delay', definition -> 'label_delay',
                                                 -- say that reviews are off, since they are on by default
@@ -103,51 +103,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._put_definition(text, jsonb, regrole, text) IS
     'internal: makes a stream''s configuration that of a definition, and returns its version';
 
-CREATE FUNCTION risk_alert_internal._binding_rules(of_stream int) RETURNS text[]
-    LANGUAGE sql STABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT array_agg(r.name) FROM risk_alert.rule r
-     WHERE (r.stream_id, r.status) = (of_stream, 'active')
-       AND (r.kind = 'limit' OR EXISTS (
-            SELECT FROM risk_alert.reference t
-             WHERE t.stream_id = of_stream AND risk_alert_internal._mentions_reference(t.name, r.condition)
-               AND t.relation IN ('risk_alert.sanctioned_names'::regclass, 'risk_alert.sanctions_cause'::regclass)))
-$$;
-COMMENT ON FUNCTION risk_alert_internal._binding_rules(int) IS
-    'internal: the names of a stream''s active limits and sanctions rules';
-
--- Applies a whole rule set that was written at another time or place, and completes the stream.  Without "overwrite",
--- it must keep the active limits and sanctions rules.  Its limits may have been generated for another life cycle or
--- screen, so those that are new to either are generated again.
-CREATE FUNCTION risk_alert_internal._put_rule_set(s risk_alert.stream, wanted jsonb, overwrite bool, caller regrole)
-    RETURNS bigint
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    states CONSTANT text := risk_alert_internal._state_conditions(s.stream_id);
-    features CONSTANT int[] := ARRAY(SELECT f.feature_id FROM risk_alert.feature f WHERE f.stream_id = s.stream_id);
-    lost text[] := risk_alert_internal._binding_rules(s.stream_id);
-BEGIN
-    PERFORM risk_alert_internal._put_definition(s.name, wanted, caller);
-    lost := ARRAY(SELECT unnest(lost) EXCEPT SELECT unnest(risk_alert_internal._binding_rules(s.stream_id)) ORDER BY 1);
-    IF lost <> '{}' AND overwrite IS NOT TRUE THEN
-        RAISE object_not_in_prerequisite_state USING
-            MESSAGE = format('the rule set would switch off limits or sanctions checks of stream "%s"', s.name),
-            DETAIL = format('These rules are active now, but not in that rule set: %s.', array_to_string(lost, ', ')),
-            HINT = format('SELECT %s -- and try again, or pass overwrite => true, if they are meant to go',
-                          (SELECT string_agg(format('risk_alert.alter_rule(%L, %L, status => ''retired'')', s.name, n),
-                                             ', ')
-                             FROM unnest(lost) n));
-    END IF;
-    PERFORM risk_alert_internal._complete_stream(s, caller);
-    RETURN (risk_alert_internal._find_stream(s.name)).version;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._put_rule_set(risk_alert.stream, jsonb, bool, regrole) IS
-    'internal: applies an imported, restored or approved rule set, and returns its version';
-
 -- Returns a file's or an earlier version's rule set, with the stream's present life cycle and review options where
 -- it has none.  It may be older than these, and must not release what they hold.
 CREATE FUNCTION risk_alert_internal._keep_lifecycle(s risk_alert.stream, wanted jsonb) RETURNS jsonb
@@ -181,234 +136,49 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._lock_stream(text) IS
     'internal: the stream of that name, locked against changes by others';
 
--- Export and import as text
-
--- Returns a statement that re-creates the rules in any database whose table has the columns: names in it are
--- qualified, and it depends on no setting.  The rules are dollar-quoted, so that they need no escaping.
-CREATE FUNCTION risk_alert.export_rules(stream text) RETURNS text
-    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    s risk_alert.stream := risk_alert_internal._find_stream(stream);
-    rules text := jsonb_pretty(risk_alert_internal._with_files(
-        s.stream_id, risk_alert_internal._portable(risk_alert_internal._definition(s.stream_id))));
-    tag text := '$rules$';
-BEGIN
-    FOR n IN 2 .. 1000000 LOOP
-        EXIT WHEN strpos(rules, tag) = 0;
-        tag := format('$rules%s$', n);
-    END LOOP;
-    RETURN format(E'SELECT risk_alert.import_rules(%L, %s\n%s\n%2$s);\n', s.name, tag, rules);
-END
-$$;
-COMMENT ON FUNCTION risk_alert.export_rules(text) IS
-    'returns an SQL statement that reproduces the stream''s thresholds, references, features, models and rules in '
-    'another database';
-REVOKE ALL ON FUNCTION risk_alert.export_rules(text) FROM PUBLIC;
-
--- Checks the attributes of a hand-written JSON object.  "attributes" maps each allowed name to its JSON type, which
--- is in capitals if the attribute is required.
-CREATE FUNCTION risk_alert_internal._check_attributes(kind text, object jsonb, attributes jsonb)
-    RETURNS void
-    LANGUAGE plpgsql STABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    what text := concat(kind, ' "' || (object ->> 'name') || '"');
-    a record;
-BEGIN
-    IF jsonb_typeof(object) <> 'object' THEN
-        RAISE invalid_parameter_value USING
-            MESSAGE = format('%s is no JSON object', kind),
-            DETAIL = format('It is %s.', left(object::text, 100));
-    END IF;
-    FOR a IN
-        SELECT COALESCE(x.key, o.key) AS name, lower(x.value) AS type,
-               x.value <> lower(x.value) AS needed,
-               o.key IS NOT NULL AND o.value <> 'null' AS given, jsonb_typeof(o.value) AS is
-          FROM jsonb_each_text(attributes) x FULL JOIN jsonb_each(object) o USING (key)
-         ORDER BY COALESCE(x.key, o.key) COLLATE "C"
-    LOOP
-        IF a.type IS NULL THEN
-            RAISE invalid_parameter_value USING
-                MESSAGE = format('%s has no attribute "%s"', what, a.name),
-                HINT = format('There are: %s.',
-                              (SELECT string_agg(k, ', ' ORDER BY k COLLATE "C")
-                                 FROM jsonb_object_keys(attributes) k));
-        ELSIF a.needed AND NOT a.given THEN
-            RAISE invalid_parameter_value USING
-                MESSAGE = format('%s needs attribute "%s"', what, a.name);
-        ELSIF a.given AND a.is <> a.type THEN
-            RAISE invalid_parameter_value USING
-                MESSAGE = format('attribute "%s" of %s must be a JSON %s', a.name, what, a.type),
-                DETAIL = format('It is %s.', left(object ->> a.name, 100));
-        END IF;
-    END LOOP;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._check_attributes(text, jsonb, jsonb) IS
-    'internal: checks which attributes an imported object has';
-
-CREATE FUNCTION risk_alert_internal._check_names(kind text, names text[], most int) RETURNS void
-    LANGUAGE plpgsql STABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    twice text := (SELECT n FROM unnest(names) n GROUP BY n HAVING count(*) > 1 ORDER BY n LIMIT 1);
-BEGIN
-    IF twice IS NOT NULL THEN
-        RAISE duplicate_object USING MESSAGE = format('%s "%s" is there twice', kind, twice);
-    ELSIF cardinality(names) > most THEN
-        PERFORM risk_alert_internal._too_many(kind || 's of a stream', most);
-    END IF;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._check_names(text, text[], int) IS
-    'internal: refuses imported objects that have the same name, or are too many';
-
--- Converts an imported text to a definition.  A feature that already exists with the same text is not checked
--- again, since it may belong to a role with other privileges than the caller.
-CREATE FUNCTION risk_alert_internal._imported(s risk_alert.stream, rules jsonb, caller regrole)
-    RETURNS jsonb
+-- Applies a whole rule set that was written at another time or place, with its screen, and completes the stream.
+CREATE FUNCTION risk_alert_internal._put_rule_set(s risk_alert.stream, wanted jsonb, caller regrole, path text DEFAULT 'pg_catalog, pg_temp')
+    RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
-    SET standard_conforming_strings = on
-    SET datestyle = 'ISO, MDY'
-    SET intervalstyle = postgres
-    SET timezone = 'UTC'
-    SET transform_null_equals = off
+    SET citus.enable_unsafe_triggers = on
 AS $$
 DECLARE
-    here jsonb := risk_alert_internal._definition(s.stream_id);
-    there jsonb := risk_alert_internal._portable(here);
-    features jsonb[] := '{}';
-    conditions jsonb[] := '{}';
-    x jsonb;
-    what text;                      -- the object that is being read
-    message text;
-    detail text;
-    hint text;
+    present CONSTANT jsonb := risk_alert_internal._screen_document(risk_alert_internal._screen_list(s));
+    screen CONSTANT jsonb := wanted -> 'screen';
+    is_new_screen bool := screen IS DISTINCT FROM present AND NOT risk_alert_internal._is_citus_copy(s.relation);
 BEGIN
-    PERFORM risk_alert_internal._check_attributes('rule set', rules,
-        '{"review_at": "number", "deny_at": "number", "suppress": "string", "audit_share": "number",
-          "features": "ARRAY", "rules": "ARRAY", "models": "array", "files": "array", "references": "array",
-          "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string",
-          "review_within": "string", "on_review_timeout": "string", "parties": "object", "draft": "string", "paid": "string",
-          "void": "string", "forced": "string", "reads_decision": "boolean"}');
-    FOR x IN SELECT e FROM jsonb_array_elements(NULLIF(rules -> 'references', 'null')) e LOOP
-        PERFORM risk_alert_internal._check_attributes('reference', x,
-            '{"name": "STRING", "table": "STRING", "match": "STRING", "order_by": "string", "valid_from": "string"}');
-        PERFORM risk_alert_internal._check_new_name('reference', quote_ident(x ->> 'name'));
-    END LOOP;
-    PERFORM risk_alert_internal._check_length('rescore', rules ->> 'rescore');
-    PERFORM risk_alert_internal._check_audit_share((rules ->> 'audit_share')::float8);
-    FOR x IN SELECT e FROM jsonb_array_elements(rules -> 'features') e LOOP
-        PERFORM risk_alert_internal._check_attributes('feature', x,
-            '{"name": "STRING", "entity": "STRING", "lookup": "string", "aggregate": "STRING",
-              "within": "STRING", "filter": "string", "include_current": "boolean",
-              "counts": "string", "since": "string", "delay": "string", "source": "string", "last": "number"}');
-        x := jsonb_strip_nulls(x);
-        IF there -> 'features' @> jsonb_build_array(x)
-           AND EXISTS (SELECT FROM jsonb_array_elements(there -> 'features') e WHERE e = x) THEN
-            SELECT e INTO x FROM jsonb_array_elements(here -> 'features') e
-             WHERE quote_ident(e ->> 'name') = x ->> 'name';
-            features := array_append(features, x);
-            CONTINUE;
+    IF is_new_screen AND (screen ? 'trigger' OR present ? 'trigger') THEN
+        IF (screen ? 'trigger' AND present IS NOT NULL) IS NOT TRUE THEN
+            RAISE feature_not_supported USING
+                MESSAGE = format('the screen of stream "%s" was made or altered by hand', s.name),
+                DETAIL = format('A rule set cannot create or replace such a trigger. It is: %s', COALESCE(screen ->> 'trigger', present ->> 'trigger')),
+                HINT = 'Create or drop the trigger first.';
         END IF;
-        what := format('feature "%s"', btrim(x ->> 'name', '"'));
-        PERFORM risk_alert_internal._check_new_name('feature', x ->> 'name');
-        PERFORM risk_alert_internal._check_length(a, x ->> a) FROM unnest('{entity,lookup,aggregate,filter}'::text[]) a;
-        BEGIN
-            x := risk_alert_internal._feature_definition(
-                     risk_alert_internal._checked_feature(s, x, 'pg_catalog, pg_temp', caller)) - 'owner';
-        EXCEPTION WHEN syntax_error_or_access_rule_violation THEN
-            IF NOT (x ? 'last' OR rules ? 'references') THEN
-                RAISE;
-            END IF;
-            -- _apply_definition() checks it, since it may use a reference or feature that is imported with it
-            x := (x - '{entity,lookup}'::text[]) || jsonb_build_object(
-                'name', risk_alert_internal._identifier('feature', x ->> 'name'),
-                'entity_sql', x -> 'entity', 'lookup_sql', COALESCE(x -> 'lookup', x -> 'entity'));
-        END;
-        features := array_append(features, x);
-        what := NULL;
-    END LOOP;
-    PERFORM risk_alert_internal._check_names('feature', ARRAY(SELECT e ->> 'name' FROM unnest(features) e), 1000);
-
-    FOR x IN SELECT e FROM jsonb_array_elements(rules -> 'rules') e LOOP
-        PERFORM risk_alert_internal._check_attributes('rule', x,
-            '{"name": "STRING", "condition": "STRING", "points": "number", "severity": "string",
-              "reason": "string", "status": "string", "breaker": "number", "rollout": "number",
-              "decision": "string", "priority": "number", "wait": "string", "entity": "string",
-              "former_condition": "string", "former_points": "number", "alert_on_refusal": "boolean",
-              "approvals": "number"}');
-        what := format('rule "%s"', x ->> 'name');
-        PERFORM risk_alert_internal._check_new_name('rule', x ->> 'name');
-        PERFORM risk_alert_internal._check_length('condition', x ->> 'condition');
-        PERFORM risk_alert_internal._check_length('condition', x ->> 'former_condition');
-        PERFORM risk_alert_internal._check_length('reason', x ->> 'reason');
-        PERFORM risk_alert_internal._check_breaker((x ->> 'breaker')::float8);
-        conditions := array_append(conditions, jsonb_build_object(
-            'points', CASE WHEN x ->> 'decision' <> '' THEN 0 ELSE 50 END, 'severity', 'medium', 'status', 'active',
-            'reason', risk_alert_internal._plain_reason(x ->> 'name')) || jsonb_strip_nulls(x));
-        what := NULL;
-    END LOOP;
-    PERFORM risk_alert_internal._check_names(
-        'rule', ARRAY(SELECT e ->> 'name' FROM unnest(conditions) e), 10000);
-
-    rules := jsonb_strip_nulls(rules);
-    FOR x IN SELECT e FROM jsonb_array_elements(rules -> 'models') e LOOP
-        PERFORM risk_alert_internal._check_attributes('model', x,
-            '{"name": "STRING", "version": "NUMBER", "status": "STRING", "inputs": "ARRAY",
-              "digest": "STRING"}');
-        PERFORM risk_alert_internal._check_new_name('model', x ->> 'name');
-        PERFORM risk_alert_internal._identifier('model', quote_ident(x ->> 'name'));
-    END LOOP;
-    PERFORM risk_alert_internal._check_names(
-        'model', ARRAY(SELECT format('%s@%s', e ->> 'name', e ->> attribute)
-                         FROM jsonb_array_elements(rules -> 'models') e), 32)
-       FROM unnest('{version,status}'::text[]) attribute;
-    RETURN (here - '{models,references,rescore,entity,amount,label,label_delay,review_within,on_review_timeout}'::text[]
-                 - '{parties,draft,paid,void,forced,reads_decision}'::text[]) || rules
-           || jsonb_build_object('features', to_jsonb(features), 'rules', to_jsonb(conditions));
-EXCEPTION WHEN OTHERS THEN
-    IF what IS NULL OR NOT risk_alert_internal._blames_definition(SQLSTATE) THEN
-        RAISE;
+        is_new_screen := false;
+    ELSIF is_new_screen AND screen IS NOT NULL THEN
+        is_new_screen := present IS DISTINCT FROM risk_alert_internal._screen_document(jsonb_build_array(jsonb_build_object(
+            'arguments', risk_alert_internal._screen_arguments(s, screen - 'entities')))) || jsonb_strip_nulls(jsonb_build_object('entities', screen -> 'entities'));
     END IF;
-    GET STACKED DIAGNOSTICS
-        message = MESSAGE_TEXT, detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
-    PERFORM risk_alert_internal._refuse(s.name, what, SQLSTATE, message, detail, hint);
+
+    -- The screen that a stream gets by itself is dropped only if it is not needed.  Any other change takes its lock first.
+    IF is_new_screen AND (screen IS NOT NULL OR present <> '{}') THEN
+        PERFORM risk_alert_internal._check_access(s.relation, caller, true);
+        EXECUTE format('LOCK TABLE %s IN %s MODE', risk_alert_internal._qualified(s.relation),
+                       CASE WHEN present IS NULL THEN 'SHARE ROW EXCLUSIVE' ELSE 'ACCESS EXCLUSIVE' END);
+    END IF;
+    PERFORM risk_alert_internal._put_definition(s.name, wanted, caller, path);
+    IF is_new_screen AND (screen IS NOT NULL OR present <> '{}' OR (risk_alert_internal._need_of_screen(s)).need IS NULL) THEN
+        PERFORM risk_alert_internal._check_decision_column(s, NULLIF(screen ->> 'decision_column', present ->> 'decision_column'))
+          WHERE present IS NULL OR risk_alert_internal._citus_kind(s.relation) IS NULL;
+        PERFORM risk_alert_internal._remove_screen(s, caller) WHERE present IS NOT NULL;
+        PERFORM risk_alert_internal._put_screen(s, COALESCE(screen, '{}') || jsonb_build_object(
+                    'has_marked', true, 'entities', NULLIF(ARRAY(SELECT jsonb_array_elements_text(screen -> 'entities')), '{}')::text), caller)
+          WHERE screen IS NOT NULL OR (risk_alert_internal._need_of_screen(s)).need IS NOT NULL;
+    END IF;
+    PERFORM risk_alert_internal._complete_stream(s, caller);
+    RETURN (risk_alert_internal._find_stream(s.name)).version;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._imported(risk_alert.stream, jsonb, regrole) IS
-    'internal: the definition that an imported text means';
-
-CREATE FUNCTION risk_alert_internal._import_rules(stream_name text, rules jsonb, overwrite bool, ticket bigint)
-    RETURNS bigint
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    caller regrole := risk_alert_internal._caller(ticket);
-    s risk_alert.stream;
-BEGIN
-    PERFORM risk_alert_internal._not_null('stream,rules', stream_name, rules::text);
-    s := risk_alert_internal._lock_stream(stream_name);
-    PERFORM risk_alert_internal._check_table_exists(s);
-    RETURN risk_alert_internal._put_rule_set(
-        s, risk_alert_internal._keep_lifecycle(s, risk_alert_internal._imported(s, rules, caller)), overwrite, caller);
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._import_rules(text, jsonb, bool, bigint) IS
-    'internal: see import_rules()';
-
-CREATE FUNCTION risk_alert.import_rules(stream text, rules jsonb, overwrite bool DEFAULT false) RETURNS bigint
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._import_rules(stream, rules, overwrite, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.import_rules(text, jsonb, bool) IS
-    'replaces a stream''s thresholds, references, features, models and rules with the given ones, as written by '
-    'export_rules(), and returns the version of the rule set; objects that do not differ are kept, and so is a life '
-    'cycle that the rules do not name. '
-    'Without `overwrite`, it fails if it would switch off a limit or a sanctions check';
-REVOKE ALL ON FUNCTION risk_alert.import_rules(text, jsonb, bool) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert_internal._put_rule_set(risk_alert.stream, jsonb, regrole, text) IS
+    'internal: applies an imported, restored or approved rule set, and returns its version';

@@ -5,7 +5,7 @@
 
 CREATE TABLE risk_alert.spelling (
     stream_id   int,
-    digest      bytea,
+    digest      text,
     typed       text NOT NULL,
     PRIMARY KEY (stream_id, digest)
 );
@@ -15,23 +15,27 @@ COMMENT ON COLUMN risk_alert.spelling.digest IS 'identifies the object, the attr
 COMMENT ON COLUMN risk_alert.spelling.typed IS 'the text; empty if the user left the attribute out';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.spelling', '');
 
+CREATE FUNCTION risk_alert_internal._digest_of(value jsonb) RETURNS text
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.left(pg_catalog.encode(pg_catalog.sha256(pg_catalog.convert_to(value::text, pg_catalog.getdatabaseencoding())), 'hex'), 24);
+COMMENT ON FUNCTION risk_alert_internal._digest_of(jsonb) IS 'internal: a short hash of a JSON value';
+
 -- A feature's aggregate and filter share their identity, since one can be written within the other.
-CREATE FUNCTION risk_alert_internal._spelling_digest(object jsonb, attribute text) RETURNS bytea
+CREATE FUNCTION risk_alert_internal._spelling_digest(object jsonb, attribute text) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
-    RETURN pg_catalog.sha256(pg_catalog.convert_to(pg_catalog.jsonb_build_array(
+    RETURN risk_alert_internal._digest_of(pg_catalog.jsonb_build_array(
         object -> 'name', attribute, object -> attribute,
-        CASE attribute WHEN 'aggregate' THEN object ->> 'filter' WHEN 'filter' THEN object ->> 'aggregate' END)::text,
-        pg_catalog.getdatabaseencoding()));
+        CASE attribute WHEN 'aggregate' THEN object ->> 'filter' WHEN 'filter' THEN object ->> 'aggregate' END));
 COMMENT ON FUNCTION risk_alert_internal._spelling_digest(jsonb, text) IS 'internal: the key of an attribute''s spelling';
 
--- Would a text mean the same in a file?  It would not if the session's search_path has found one of its names outside schema
--- public, or if the session's settings have given a constant its value.
+-- Would a text mean the same in a file?  It would not if the session's search_path has found one of its operators, or a name
+-- outside schema public, or if the session's settings have given a constant its value.
 CREATE FUNCTION risk_alert_internal._reads_alike(canonical text, typed text) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT NOT EXISTS (SELECT FROM risk_alert_internal._expression_terms(canonical) t
-                        WHERE t.kind IN ('call', 'cast', 'operator') AND t.qualifier NOT IN ('public', 'risk_alert')
+                        WHERE t.kind IN ('call', 'cast', 'operator') AND t.qualifier NOT IN ('risk_alert', CASE t.kind WHEN 'operator' THEN '' ELSE 'public' END)
                           AND strpos(typed, quote_ident(t.qualifier) || '.') = 0)
            AND (canonical !~ '''::(time|date|tstz|tsrange)'
                 OR current_setting('TimeZone') IN ('UTC', 'Etc/UTC') AND current_setting('DateStyle') LIKE '%MDY')
@@ -51,7 +55,8 @@ BEGIN
         SELECT risk_alert_internal._spelling_digest(canonical, a.key) AS digest, a.value,
                a.value <> canonical ->> a.key AND risk_alert_internal._reads_alike(canonical ->> a.key, a.value) AS is_kept
           FROM jsonb_each_text(typed) a
-         WHERE a.key NOT IN ('name', 'table') AND jsonb_typeof(typed -> a.key) = 'string' AND jsonb_typeof(canonical -> a.key) = 'string'
+         WHERE a.key <> 'name' AND (a.key <> 'table' OR canonical ->> 'table' IN (a.value, 'public.' || a.value))
+           AND jsonb_typeof(typed -> a.key) = 'string' AND jsonb_typeof(canonical -> a.key) = 'string'
     ), dropped AS (
         DELETE FROM risk_alert.spelling p USING given g WHERE (p.stream_id, p.digest) = (of_stream, g.digest) AND NOT g.is_kept)
     INSERT INTO risk_alert.spelling SELECT of_stream, g.digest, g.value FROM given g WHERE g.is_kept
@@ -60,16 +65,33 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_spellings(int, jsonb, jsonb) IS 'internal: records how the attributes of an object were typed';
 
-CREATE FUNCTION risk_alert_internal._spelled(of_stream int, object jsonb) RETURNS jsonb
-    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+CREATE FUNCTION risk_alert_internal._spellings(of_stream int) RETURNS jsonb
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    RETURN (SELECT COALESCE(pg_catalog.jsonb_object_agg(p.digest, p.typed), '{}') FROM risk_alert.spelling p WHERE p.stream_id = of_stream);
+COMMENT ON FUNCTION risk_alert_internal._spellings(int) IS 'internal: all spellings of a stream, by their digests';
+
+-- Records the spellings after a call has created or changed an object.  "member" is that of a document, and "stream" for the settings.
+CREATE FUNCTION risk_alert_internal._note_typed(of_stream int, member text, object_name text, typed jsonb) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    canonical jsonb;
 BEGIN
-    RETURN (SELECT jsonb_strip_nulls(object || COALESCE(jsonb_object_agg(a.key, NULLIF(p.typed, '')), '{}'))
-              FROM jsonb_each(object) a,
-                   LATERAL (SELECT t.typed FROM risk_alert.spelling t
-                             WHERE (t.stream_id, t.digest) = (of_stream, risk_alert_internal._spelling_digest(object, a.key)) OFFSET 0) p
-             WHERE jsonb_typeof(a.value) = 'string');
+    CASE member
+    WHEN 'stream' THEN
+        canonical := risk_alert_internal._definition(of_stream);
+    WHEN 'references' THEN
+        SELECT risk_alert_internal._reference_definition(r) INTO canonical
+          FROM risk_alert.reference r WHERE (r.stream_id, r.name) = (of_stream, object_name::name);
+    WHEN 'features' THEN
+        SELECT risk_alert_internal._portable_feature(risk_alert_internal._feature_definition(f)) INTO canonical
+          FROM risk_alert.feature f WHERE (f.stream_id, f.name) = (of_stream, object_name::name);
+    WHEN 'rules' THEN
+        SELECT to_jsonb(r) || jsonb_build_object('entity', COALESCE(r.entity_sql, risk_alert_internal._column_list(r.entity))) INTO canonical
+          FROM risk_alert.rule r WHERE (r.stream_id, r.name) = (of_stream, object_name);
+    END CASE;
+    PERFORM risk_alert_internal._note_spellings(of_stream, canonical, typed);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._spelled(int, jsonb) IS 'internal: an object of a file, with its attributes as they were typed';
+COMMENT ON FUNCTION risk_alert_internal._note_typed(int, text, text, jsonb) IS 'internal: records how the arguments of a call were typed';

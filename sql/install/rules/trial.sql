@@ -88,7 +88,8 @@ BEGIN
     END IF;
     RETURN jsonb_build_object(
         'base', before -> 'base', 'screens', risk_alert_internal._screen_list(s),
-        'definition', risk_alert_internal._with_files(s.stream_id, risk_alert_internal._definition(s.stream_id)));
+        'definition', risk_alert_internal._with_files(s.stream_id, risk_alert_internal._definition(s.stream_id))
+                      || jsonb_build_object('origin', risk_alert_internal._origin(s)));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._end_trial(text, jsonb) IS

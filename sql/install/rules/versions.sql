@@ -1,5 +1,41 @@
 -- Earlier versions of rule sets: comparing two versions, and reverting to one.
 
+-- Stores the stream's present state as the content of a version.
+CREATE FUNCTION risk_alert_internal._write_version(of_stream int, of_version bigint) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    present CONSTANT jsonb := risk_alert_internal._definition(of_stream);
+    triggers CONSTANT jsonb := (SELECT risk_alert_internal._screen_list(s) FROM risk_alert.stream s WHERE s.stream_id = of_stream);
+BEGIN
+    UPDATE risk_alert.rule_set r
+       SET definition = COALESCE(present, '{"unwatched": true}'), screens = triggers,
+           digest = risk_alert_internal._digest_of(risk_alert_internal._document(risk_alert_internal._with_screen(present, triggers)))
+     WHERE (r.stream_id, r.version) = (of_stream, of_version);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._write_version(int, bigint) IS 'internal: fills in a row of table rule_set';
+
+-- Returns how the stream's present version came about: its spellings, and the file that it was imported from.  A proposal or a
+-- publication carries this as the member "origin" of its definition.
+CREATE FUNCTION risk_alert_internal._origin(s risk_alert.stream) RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN (SELECT pg_catalog.jsonb_build_object('spellings', risk_alert_internal._spellings(s.stream_id), 'imported', r.imported)
+              FROM risk_alert.rule_set r WHERE (r.stream_id, r.version) = (s.stream_id, s.version));
+COMMENT ON FUNCTION risk_alert_internal._origin(risk_alert.stream) IS 'internal: the spellings of a stream, and its latest import';
+
+CREATE FUNCTION risk_alert_internal._store_origin(s risk_alert.stream, origin jsonb) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    INSERT INTO risk_alert.spelling AS p SELECT s.stream_id, e.key, e.value FROM jsonb_each_text(origin -> 'spellings') e
+        ON CONFLICT (stream_id, digest) DO UPDATE SET typed = excluded.typed WHERE p.typed <> excluded.typed;
+    UPDATE risk_alert.rule_set r SET imported = origin -> 'imported'
+     WHERE (r.stream_id, r.version) = (s.stream_id, s.version) AND origin -> 'imported' <> 'null'
+$$;
+COMMENT ON FUNCTION risk_alert_internal._store_origin(risk_alert.stream, jsonb) IS 'internal: stores what _origin() has returned';
+
 -- Returns the definition of a version of the stream.  Earlier streams of the same name are not considered.
 CREATE FUNCTION risk_alert_internal._version(stream_name text, of_version bigint) RETURNS jsonb
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -17,58 +53,63 @@ BEGIN
             HINT = format('SELECT version, made_at, made_by FROM risk_alert.rule_set_history '
                           'WHERE stream = %L', s.name);
     END IF;
-    -- the stored definition is NULL while this transaction is still making the version
-    RETURN COALESCE(r.definition, risk_alert_internal._definition(s.stream_id));
+    -- The stored definition is NULL while this transaction is still making the version.  Versions from before 0.7 have no
+    -- screens, and get the present ones.
+    RETURN risk_alert_internal._with_screen(COALESCE(r.definition, risk_alert_internal._definition(s.stream_id)),
+                                            CASE WHEN r.definition IS NULL OR r.screens IS NULL
+                                                 THEN risk_alert_internal._screen_list(s) ELSE r.screens END);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._version(text, bigint) IS
     'internal: the definition of a version';
 
--- Flattens a definition into one row for each attribute of each object.
+-- Flattens a definition into one row for each attribute of each object that users have made.
 CREATE FUNCTION risk_alert_internal._attributes(definition jsonb)
     RETURNS TABLE (kind text, name text, attribute text, value text)
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+    WITH declared AS MATERIALIZED (SELECT risk_alert_internal._declared(definition) AS d)
     SELECT 'setting', s.key, 'value', s.value
-      FROM jsonb_each_text(definition - '{stream,table,features,models,rules,references}'::text[]) s
+      FROM jsonb_each_text(definition - '{stream,table,screen,features,limits,sanctions,models,rules,references,origin}'::text[]) s
     UNION ALL
-    SELECT o.kind, o.object ->> 'name', a.key,
-           CASE WHEN jsonb_typeof(a.value) <> 'array' OR a.key = 'inputs' THEN a.value #>> '{}'
-                ELSE risk_alert_internal._column_list(
-                         ARRAY(SELECT jsonb_array_elements_text(a.value))::name[]) END
-      FROM (SELECT 'feature', '{"counts": "stored"}' || f
-              FROM jsonb_array_elements(definition -> 'features') f
-            UNION ALL
-            SELECT CASE m ->> 'status' WHEN 'active' THEN 'model' ELSE 'shadow model' END, m - 'status'
-              FROM jsonb_array_elements(definition -> 'models') m
-            UNION ALL
-            SELECT 'reference', r FROM jsonb_array_elements(definition -> 'references') r
-            UNION ALL
-            SELECT 'rule', '{"rollout": 100}' || r
-              FROM jsonb_array_elements(definition -> 'rules') r) o (kind, object)
+    SELECT o.kind, COALESCE(o.object ->> 'name', definition ->> 'stream'), a.key,
+           CASE WHEN jsonb_typeof(a.value) <> 'array' OR o.kind <> 'feature' THEN a.value #>> '{}'
+                ELSE risk_alert_internal._column_list(ARRAY(SELECT jsonb_array_elements_text(a.value))::name[]) END
+      FROM (SELECT CASE WHEN k.kind = 'model' AND e ->> 'status' <> 'active' THEN 'shadow model' ELSE k.kind END,
+                   k.defaults || CASE k.kind WHEN 'model' THEN e - 'status' ELSE e END
+              FROM declared,
+                   (VALUES ('features', 'feature', '{"counts": "stored"}'::jsonb), ('models', 'model', '{}'), ('references', 'reference', '{}'),
+                           ('rules', 'rule', '{"rollout": 100}'), ('limits', 'limit', '{}'), ('sanctions', 'sanctions check', '{"status": "active"}'),
+                           ('screen', 'screen', risk_alert_internal._file_defaults('screen', definition -> 'screen'))) k (member, kind, defaults),
+                   jsonb_path_query(d -> k.member, '$[*]') e) o (kind, object)
      CROSS JOIN jsonb_each(o.object - 'name') a
 $$;
 COMMENT ON FUNCTION risk_alert_internal._attributes(jsonb) IS
     'internal: what a definition says, one attribute a row';
+
+CREATE FUNCTION risk_alert_internal._differences(before jsonb, after jsonb)
+    RETURNS TABLE (kind text, name text, attribute text, old text, new text)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT kind, name, attribute, a.value, b.value
+      FROM risk_alert_internal._attributes(before) a FULL JOIN risk_alert_internal._attributes(after) b USING (kind, name, attribute)
+     WHERE a.value IS DISTINCT FROM b.value
+     ORDER BY kind COLLATE "C", name COLLATE "C", attribute COLLATE "C"
+$$;
+COMMENT ON FUNCTION risk_alert_internal._differences(jsonb, jsonb) IS 'internal: the attributes in which two definitions differ';
 
 CREATE FUNCTION risk_alert.rule_set_diff(stream text, from_version bigint, to_version bigint)
     RETURNS TABLE (kind text, name text, attribute text, old text, new text)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
-#variable_conflict use_column
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,from_version,to_version', stream,
                                           from_version::text, to_version::text);
-    RETURN QUERY
-        SELECT kind, name, attribute, a.value, b.value
-          FROM risk_alert_internal._attributes(risk_alert_internal._version(stream, from_version)) a
-          FULL JOIN risk_alert_internal._attributes(
-                        risk_alert_internal._version(stream, to_version)) b
-               USING (kind, name, attribute)
-         WHERE a.value IS DISTINCT FROM b.value
-         ORDER BY kind COLLATE "C", name COLLATE "C", attribute COLLATE "C";
+    RETURN QUERY SELECT * FROM risk_alert_internal._differences(risk_alert_internal._version(stream, from_version),
+                                                                risk_alert_internal._version(stream, to_version));
 END
 $$;
 COMMENT ON FUNCTION risk_alert.rule_set_diff(text, bigint, bigint) IS
@@ -79,7 +120,7 @@ REVOKE ALL ON FUNCTION risk_alert.rule_set_diff(text, bigint, bigint) FROM PUBLI
 -- Reverts a stream to an earlier version.  It checks that the lists still exist, since a rule whose list is gone
 -- would fail for each event.
 CREATE FUNCTION risk_alert_internal._restore_rule_set(stream_name text, of_version bigint, overwrite bool,
-                                                      ticket bigint) RETURNS bigint
+                                                      seen bigint, ticket bigint) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -88,13 +129,17 @@ DECLARE
     s risk_alert.stream;
     wanted jsonb;
     missing record;
+    before jsonb;
+    binding text[];
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,version', stream_name, of_version::text);
     s := risk_alert_internal._lock_stream(stream_name);
+    before := risk_alert_internal._whole_definition(s);
+    binding := risk_alert_internal._binding_rules(s.stream_id);
     wanted := risk_alert_internal._version(stream_name, of_version);
-    wanted := COALESCE((SELECT risk_alert_internal._translate_version(v) FROM risk_alert.rule_set v
-                         WHERE v.stream_id = s.stream_id
-                           AND v.version = of_version), wanted);
+    wanted := jsonb_strip_nulls(jsonb_build_object('screen', COALESCE(wanted -> 'screen', before -> 'screen')))
+              || COALESCE((SELECT risk_alert_internal._translate_version(v) FROM risk_alert.rule_set v
+                            WHERE v.stream_id = s.stream_id AND v.version = of_version), wanted);
 
     -- use the present names of referenced tables, which may have been renamed since
     wanted := wanted || jsonb_strip_nulls(jsonb_build_object('references', (
@@ -116,17 +161,23 @@ BEGIN
             DETAIL = format('Rule "%s" looks values up in it.', missing.rule),
             HINT = format('SELECT risk_alert.create_list(%L)', missing.list);
     END IF;
-    RETURN risk_alert_internal._put_rule_set(s, risk_alert_internal._keep_lifecycle(s, wanted), overwrite, caller);
+    PERFORM risk_alert_internal._put_rule_set(s, risk_alert_internal._keep_lifecycle(s, wanted), caller);
+    IF overwrite IS NOT TRUE THEN
+        PERFORM risk_alert_internal._refuse_unseen(s, COALESCE(seen, risk_alert_internal._before_others(s, of_version, caller)), before);
+        PERFORM risk_alert_internal._refuse_switching_off(s, binding, NULL) WHERE seen IS NULL;
+    END IF;
+    RETURN (risk_alert_internal._find_stream(stream_name)).version;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._restore_rule_set(text, bigint, bool, bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._restore_rule_set(text, bigint, bool, bigint, bigint) IS
     'internal: see restore_rule_set()';
 
-CREATE FUNCTION risk_alert.restore_rule_set(stream text, version bigint, overwrite bool DEFAULT false) RETURNS bigint
+CREATE FUNCTION risk_alert.restore_rule_set(stream text, version bigint, overwrite bool DEFAULT false, seen bigint DEFAULT NULL)
+    RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._restore_rule_set(stream, version, overwrite, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.restore_rule_set(text, bigint, bool) IS
-    'restores the thresholds, references, features, models and rules of an earlier version as a new version, and '
-    'returns its number; objects that do not differ are kept, and so is a life cycle that the version lacks. '
-    'Without `overwrite`, it fails if it would switch off a limit or a sanctions check';
-REVOKE ALL ON FUNCTION risk_alert.restore_rule_set(text, bigint, bool) FROM PUBLIC;
+    RETURN risk_alert_internal._restore_rule_set(stream, version, overwrite, seen, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.restore_rule_set(text, bigint, bool, bigint) IS
+    'restores an earlier version of a stream as a new version, and returns its number. Objects that do not differ are kept, and '
+    'so are a life cycle and a screen that the version lacks. Without `overwrite`, it fails if it would undo a change made after '
+    'the version `seen`. Without that, it fails if it would undo another role''s change, or switch off a limit or a sanctions check';
+REVOKE ALL ON FUNCTION risk_alert.restore_rule_set(text, bigint, bool, bigint) FROM PUBLIC;

@@ -194,13 +194,16 @@ AS $$
 DECLARE
     caller CONSTANT regrole := risk_alert_internal._caller(ticket);
     s CONSTANT risk_alert.stream := risk_alert_internal._begin_change(stream_name, caller);
+    typed jsonb;
 BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
+    typed := given;
     given := risk_alert_internal._merge_lifecycle(
         risk_alert_internal._definition(s.stream_id),
         COALESCE(NULLIF(jsonb_strip_nulls(given), '{}'), '{"draft": "", "paid": "", "void": "", "forced": ""}'));
     PERFORM risk_alert_internal._change_lifecycle(s, given, search_path, caller);
     PERFORM risk_alert_internal._change_reviews(s, COALESCE(given ->> 'review_within', '0')::interval, NULL, NULL);
+    PERFORM risk_alert_internal._note_typed(s.stream_id, 'stream', NULL, typed);
     PERFORM risk_alert_internal._end_change(s.stream_id);
     PERFORM risk_alert_internal._complete_stream(s, caller);
 END

@@ -227,28 +227,52 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._create_screen(risk_alert.stream, text[]) IS
     'internal: checks these arguments, and creates the screening trigger with them';
 
--- Creates a stream's screen trigger.  "given" has the arguments of add_screen() by name, as texts, and "has_marked"
--- if it replaces a screen that has marked rows in the same columns, so that sums stay as they are.  The caller must have
--- locked the table.
-CREATE FUNCTION risk_alert_internal._put_screen(s risk_alert.stream, given jsonb, caller regrole) RETURNS text
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+-- Converts the arguments of add_screen(), by name and as texts, to those of the trigger.  Options that have their default
+-- value are left out, but a screen that refuses always says so.
+CREATE FUNCTION risk_alert_internal._screen_arguments(s risk_alert.stream, given jsonb) RETURNS text[]
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    marks CONSTANT bool := given ->> 'decision_column' IS NOT NULL OR given ->> 'result_column' IS NOT NULL;
-BEGIN
-    -- Options that have their default value are left out of the trigger's arguments.  A screen that refuses always says so.
-    PERFORM risk_alert_internal._create_screen(s, array_remove(
+    SELECT array_remove(
         ARRAY[COALESCE((parse_ident(given ->> 'score_column'))[1], ''),
               COALESCE((parse_ident(given ->> 'decision_column'))[1], '')]
-        || ('on_deny=' || CASE WHEN marks THEN NULLIF(given ->> 'on_deny', 'mark') ELSE COALESCE(given ->> 'on_deny', 'error') END)
+        || ('on_deny=' || CASE WHEN COALESCE(given ->> 'decision_column', given ->> 'result_column') IS NOT NULL
+                               THEN NULLIF(given ->> 'on_deny', 'mark') ELSE COALESCE(given ->> 'on_deny', 'error') END)
         || ('concurrency=' || NULLIF(given ->> 'concurrency', 'pending'))
         || risk_alert_internal._screened_entities(s, (given ->> 'entities')::text[])
         || ('timeout=' || ceil(EXTRACT(epoch FROM (given ->> 'timeout')::interval) * 1000) || 'ms')
         || ('on_failure=' || NULLIF(given ->> 'on_failure', 'safe'))
         || ('skipped_column=' || (parse_ident(given ->> 'skipped_column'))[1])
         || ('result_column=' || (parse_ident(given ->> 'result_column'))[1])
-        || CASE WHEN given ->> 'updates' = 'false' THEN 'updates=false' END, NULL));
+        || CASE WHEN given ->> 'updates' = 'false' THEN 'updates=false' END, NULL)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._screen_arguments(risk_alert.stream, jsonb) IS 'internal: the arguments of a screen''s trigger';
+
+-- Makes a change of the screen a version of the stream.  The nodes of a published stream may have different screens, so a
+-- change there is recorded only with the next version.
+CREATE FUNCTION risk_alert_internal._record_screen(s risk_alert.stream, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF (risk_alert_internal._find_stream(s.name)).epoch IS NULL AND NOT risk_alert_internal._is_spread(s) THEN
+        PERFORM risk_alert_internal._begin_change(s.name, caller);
+        PERFORM risk_alert_internal._end_change(s.stream_id);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._record_screen(risk_alert.stream, regrole) IS 'internal: makes a version for a change of the screen';
+
+-- Creates a stream's screen trigger.  "given" has the arguments of add_screen() by name, as texts, and "has_marked"
+-- if the stream's sums are to stay as they are, as when it replaces a screen that has marked rows in the same columns.  The
+-- caller must have locked the table.
+CREATE FUNCTION risk_alert_internal._put_screen(s risk_alert.stream, given jsonb, caller regrole) RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._create_screen(s, risk_alert_internal._screen_arguments(s, given));
+    PERFORM risk_alert_internal._record_screen(s, caller);
     PERFORM risk_alert_internal._leave_out_marked(s, caller) WHERE given ->> 'has_marked' IS NULL;
     PERFORM risk_alert_internal._complete_stream(s, caller);
     RETURN (SELECT c.definition FROM risk_alert_internal._screens(s.relation) c
@@ -435,6 +459,25 @@ COMMENT ON FUNCTION risk_alert.alter_screen(text, text, text, text, text, interv
 REVOKE ALL ON FUNCTION risk_alert.alter_screen(text, text, text, text, text, interval, text, text[], text, text, bool)
     FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._remove_screen(s risk_alert.stream, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._check_table_exists(s);
+    PERFORM risk_alert_internal._check_access(s.relation, caller, true);
+    PERFORM risk_alert_internal._note_dropped_screen(s, risk_alert_internal._screen_list(s), caller);
+    IF NOT risk_alert_internal._drop_screens(s.relation) THEN
+        RAISE undefined_object USING
+            MESSAGE = pg_catalog.format('stream "%s" is not screened', s.name),
+            HINT = pg_catalog.format('SELECT risk_alert.add_screen(%L)', s.name);
+    END IF;
+    PERFORM risk_alert_internal._record_screen(s, caller);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._remove_screen(risk_alert.stream, regrole) IS
+    'internal: drops the screen of a stream, and has the commit check that it can do without';
+
 CREATE FUNCTION risk_alert_internal._drop_screen(stream_name text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -442,17 +485,8 @@ AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream := risk_alert_internal._lock_stream(stream_name);
-    screens jsonb;
 BEGIN
-    PERFORM risk_alert_internal._check_table_exists(s);
-    PERFORM risk_alert_internal._check_access(s.relation, caller, true);
-    screens := risk_alert_internal._screen_list(s);
-    PERFORM risk_alert_internal._note_dropped_screen(s, screens, caller);
-    IF NOT risk_alert_internal._drop_screens(s.relation) THEN
-        RAISE undefined_object USING
-            MESSAGE = pg_catalog.format('stream "%s" is not screened', s.name),
-            HINT = pg_catalog.format('SELECT risk_alert.add_screen(%L)', s.name);
-    END IF;
+    PERFORM risk_alert_internal._remove_screen(s, caller);
     PERFORM risk_alert_internal._remind_of_screens(s);
 END
 $$;
@@ -465,3 +499,31 @@ COMMENT ON FUNCTION risk_alert.drop_screen(text) IS
     'stops screening a stream by dropping the trigger. The transaction fails unless it adds another screen, if payments '
     'wait for a verdict, or if a limit, a life cycle or a sanctions check needs one';
 REVOKE ALL ON FUNCTION risk_alert.drop_screen(text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._screen_options(s risk_alert.stream) RETURNS jsonb
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    screens jsonb := risk_alert_internal._screen_list(s);
+BEGIN
+    IF screens = '[]' THEN
+        RETURN NULL;
+    ELSIF screens @? '$[*] ? (@.other != null)'
+          OR EXISTS (SELECT FROM pg_trigger g
+                      WHERE g.tgrelid = s.relation AND g.tgname = 'risk_alert_screen' AND g.tgenabled <> 'O') THEN
+        RETURN jsonb_build_object('trigger', risk_alert_internal._screen_text(screens));
+    END IF;
+    RETURN (SELECT jsonb_build_object('score_column', quote_ident(o.score_column),
+                                      'decision_column', quote_ident(o.decision_column), 'on_deny', o.on_deny,
+                                      'concurrency', o.concurrency, 'on_failure', o.on_failure,
+                                      'updates', o.updates::text, 'entities', NULLIF(o.entities, '{}')::text)
+                   || jsonb_strip_nulls(jsonb_build_object(
+                          'skipped_column', quote_ident(o.skipped_column),
+                          'result_column', quote_ident(o.result_column),
+                          'timeout', o.timeout || CASE WHEN o.timeout ~ '[a-z] *$' THEN '' ELSE 'ms' END))
+              FROM risk_alert_internal._screens(s.relation) c, risk_alert_internal._parse_screen(c.arguments) o);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._screen_options(risk_alert.stream) IS
+    'internal: a stream''s screen as arguments of add_screen(), or as "trigger" if that function would not make it';

@@ -780,6 +780,7 @@ BEGIN
     PERFORM risk_alert_internal._change_scope(risk_alert_internal._find_stream(stream_name), scope, distributed_by);
     PERFORM risk_alert_internal._change_options(risk_alert_internal._find_stream(stream_name), entity, amount, label,
                                                 label_delay, search_path, caller);
+    PERFORM risk_alert_internal._note_typed(new_id, 'stream', NULL, jsonb_build_object('entity', entity, 'amount', amount, 'label', label));
     PERFORM risk_alert_internal._attach(table_name);
     PERFORM risk_alert_internal._sync_citus_nodes(false)
       WHERE risk_alert_internal._citus_kind(table_name) = 'distributed';
@@ -984,6 +985,8 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._change_scope(s, scope, distributed_by);
     PERFORM risk_alert_internal._change_options(s, entity, amount, label, label_delay, search_path, caller);
+    PERFORM risk_alert_internal._note_typed(s.stream_id, 'stream', NULL, jsonb_build_object('entity', entity, 'amount', amount, 'label', label))
+      WHERE num_nonnulls(entity, amount, label) > 0;
     IF num_nonnulls(review_within, on_review_timeout, reads_decision) > 0 THEN
         PERFORM risk_alert_internal._change_reviews(s, review_within, on_review_timeout, reads_decision);
     END IF;

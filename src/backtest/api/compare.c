@@ -34,6 +34,10 @@
 #define COLUMNS (6 + DECISIONS)
 #define MAX_EXAMPLES 20
 
+#define CHANGED_RULE_SET \
+	"SELECT * FROM risk_alert_internal._changed_rule_set(" \
+	"$1, $2, pg_catalog.current_setting('search_path'))"
+
 typedef enum Line
 {
 	ITEM_ALL, ITEM_PRESENT, ITEM_CHANGED, ITEM_GAINED, ITEM_LOST, ITEMS
@@ -66,11 +70,28 @@ typedef struct Comparison
 	List	   *examples[ITEMS][2];	/* gained or lost Hits: [0] frauds, [1] other events */
 } Comparison;
 
+/* The decisions on one event, with the present and with the changed rules */
+typedef struct Decided
+{
+	int64		time;			/* event time; forms the hash key together with "key" */
+	uint64		key;
+	RaDecision	decisions[2];
+} Decided;
+
+typedef struct Decisions
+{
+	RaBacktest	test;
+	int			pass;			/* index into Decided.decisions */
+	HTAB	   *events;
+} Decisions;
+
 PG_FUNCTION_INFO_V1(ra_backtest_changes);
 PG_FUNCTION_INFO_V1(ra_backtest_proposal);
+PG_FUNCTION_INFO_V1(ra_compare_decisions);
 
 static Datum fetch_change(const char *query, int nargs, Oid *types, FunctionCallInfo fcinfo,
 						  char **stream);
+static void note_decision(const RaRow *row, const RaScore *score, void *arg);
 static void use_proposed_period(FunctionCallInfo fcinfo);
 static void compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int period);
 static void warn_of_refusals(const char *stream, const RaHistory *history);
@@ -105,10 +126,7 @@ ra_backtest_changes(PG_FUNCTION_ARGS)
 				 errdetail("It runs the statements, and rolls them back."),
 				 errhint("Call risk_alert.propose_changes() on the primary, and "
 						 "risk_alert.backtest_proposal() here.")));
-	definition = fetch_change("SELECT * FROM risk_alert_internal._changed_rule_set("
-							  "$1, $2, pg_catalog.current_setting('search_path'))",
-							  2, (Oid[]) {TEXTOID, TEXTOID}, fcinfo, &stream);
-
+	definition = fetch_change(CHANGED_RULE_SET, 2, (Oid[]) {TEXTOID, TEXTOID}, fcinfo, &stream);
 	compare(fcinfo, stream, definition, 2);
 	PG_RETURN_NULL();
 }
@@ -126,6 +144,66 @@ ra_backtest_proposal(PG_FUNCTION_ARGS)
 		use_proposed_period(fcinfo);
 	compare(fcinfo, stream, definition, 1);
 	PG_RETURN_NULL();
+}
+
+/*
+ * _compare_decisions(stream text, change text, from_time timestamptz, to_time timestamptz)
+ *
+ * This remembers every event, so it is for short periods.
+ */
+Datum
+ra_compare_decisions(PG_FUNCTION_ARGS)
+{
+	char	   *stream;
+	Datum		definition = fetch_change(CHANGED_RULE_SET, 2, (Oid[]) {TEXTOID, TEXTOID}, fcinfo,
+										  &stream);
+	HASHCTL		ctl = {.keysize = offsetof(Decided, decisions), .entrysize = sizeof(Decided),
+	.hcxt = CurrentMemoryContext};
+	Decisions	all = {.events = hash_create("risk_alert decisions", 1024, &ctl,
+											 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT)};
+	RaBacktest	passes[2];
+	int64		counts[DECISIONS * DECISIONS] = {0};
+	HASH_SEQ_STATUS scan;
+	const Decided *event;
+
+	InitMaterializedSRF(fcinfo, 0);
+	ra_backtest_begin(&passes[0], fcinfo, stream, 2);
+	passes[1] = passes[0];
+	ra_backtest_use_definition(&passes[1], definition);
+	for (all.pass = 0; all.pass < 2; all.pass++)
+	{
+		all.test = passes[all.pass];
+		ra_backtest_prepare(&all.test);
+		ra_replay(&all.test.history, NULL, note_decision, &all);
+	}
+
+	hash_seq_init(&scan, all.events);
+	while ((event = hash_seq_search(&scan)) != NULL)
+		counts[event->decisions[0] * DECISIONS + event->decisions[1]]++;
+	for (int i = 0; i < DECISIONS * DECISIONS; i++)
+	{
+		Datum		values[] = {CStringGetTextDatum(ra_decision_names[i / DECISIONS]),
+		CStringGetTextDatum(ra_decision_names[i % DECISIONS]), Int64GetDatum(counts[i])};
+
+		if (counts[i] > 0)
+			tuplestore_putvalues(all.test.result->setResult, all.test.result->setDesc, values,
+								 (bool[3]) {false});
+	}
+	PG_RETURN_NULL();
+}
+
+static void
+note_decision(const RaRow *row, const RaScore *score, void *arg)
+{
+	Decisions  *all = arg;
+	const RaRuleSet *rs = all->test.history.rs;
+	Decided		key = {.time = row->time, .key = row->key};
+	bool		found;
+	Decided    *event = hash_search(all->events, &key, HASH_ENTER, &found);
+
+	if (!found)
+		*event = key;
+	event->decisions[all->pass] = ra_decision_or(rs, score, rs->on_failure);
 }
 
 /*
