@@ -170,6 +170,11 @@ CREATE FUNCTION risk_alert_internal._check_condition(stream_id int, condition te
 COMMENT ON FUNCTION risk_alert_internal._check_condition(int, text, text, oid) IS
     'internal: checks a rule''s condition and says how it is stored';
 
+CREATE FUNCTION risk_alert_internal._check_value(stream_id int, expression text, search_path text, owner oid) RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_value';
+COMMENT ON FUNCTION risk_alert_internal._check_value(int, text, text, oid) IS
+    'internal: the canonical text of an expression of any type over columns and references';
+
 CREATE FUNCTION risk_alert_internal._check_entity(stream_id int, entity text, caller oid) RETURNS name[]
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_entity';
 COMMENT ON FUNCTION risk_alert_internal._check_entity(int, text, oid) IS

@@ -26,6 +26,7 @@ BEGIN
     PERFORM risk_alert_internal._migrate_screen(s);
     PERFORM risk_alert_internal._migrate_holds(s);
     PERFORM risk_alert_internal._migrate_names(s);
+    PERFORM risk_alert_internal._migrate_sanctions(s);
     UPDATE risk_alert.rule_set v
        SET screens = risk_alert_internal._screen_list(s),
            digest = risk_alert_internal._digest_of(risk_alert_internal._document(risk_alert_internal._whole_definition(s)))

@@ -330,6 +330,7 @@ BEGIN
     what := NULL;
 
     PERFORM risk_alert_internal._store_declarations(s.stream_id, wanted, caller);
+    PERFORM risk_alert_internal._settle_sanctions(s, here, wanted, path, caller);
     PERFORM risk_alert_internal._store_limit_contexts(s, true);
     PERFORM risk_alert_internal._resume_rules(s, new_models);
     PERFORM risk_alert_internal._apply_settings(s, wanted);

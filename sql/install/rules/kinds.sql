@@ -7,7 +7,7 @@ CREATE FUNCTION risk_alert_internal._rule_kind(condition text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN CASE WHEN pg_catalog.starts_with(condition, 'risk_alert.over_limit(') THEN 'limit'
                 WHEN pg_catalog.strpos(condition, 'name_grade') = 0 THEN NULL
-                WHEN EXISTS (SELECT FROM risk_alert_internal._expression_terms(condition) t      -- see _certain_hit()
+                WHEN EXISTS (SELECT FROM risk_alert_internal._expression_terms(condition) t      -- see _field_parts()
                               WHERE t.kind = 'call' AND t.qualifier = 'risk_alert' AND t.name = 'name_grade'
                                 AND pg_catalog.strpos(condition, t.written || ' = ''certain''::text') > 0) THEN 'certain hit' END;
 COMMENT ON FUNCTION risk_alert_internal._rule_kind(text) IS 'internal: the kind that a rule with this condition gets';

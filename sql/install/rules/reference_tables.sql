@@ -23,7 +23,7 @@ COMMENT ON COLUMN risk_alert.reference.order_by IS 'canonical sort order of matc
 COMMENT ON COLUMN risk_alert.reference.valid_from IS 'column with the time from which a row applies, or NULL';
 COMMENT ON COLUMN risk_alert.reference.owner IS 'role whose privileges it is evaluated with';
 COMMENT ON COLUMN risk_alert.reference.created_at IS 'when it was created';
-COMMENT ON COLUMN risk_alert.reference.comparison IS 'what it compares, if it is part of a sanctions check; see view _sanctions_parts';
+COMMENT ON COLUMN risk_alert.reference.comparison IS 'what its match compares with the sanctions lists, if anything; see trigger record_kind';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.reference', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.reference_reference_id_seq', '');
 

@@ -450,6 +450,7 @@ BEGIN
     r := risk_alert_internal._find_reference(s, reference_name);
     DELETE FROM risk_alert.reference t WHERE t.reference_id = r.reference_id;
     PERFORM risk_alert_internal._check_reference_unused(s, r, false);
+    PERFORM risk_alert_internal._prune_sanctions(s.stream_id);
     PERFORM risk_alert_internal._end_change(s.stream_id);
     PERFORM risk_alert_internal._follow(r.relation);
 END

@@ -45,6 +45,56 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._expression_tokens(text) IS
     'internal: the terms of a stored expression in their order, without casts and parentheses';
 
+-- Cuts an expression into one piece for each term, up to the next term.  "depth" counts the parentheses around the term.
+CREATE FUNCTION risk_alert_internal._expression_pieces(expression text)
+    RETURNS TABLE (place int, kind text, qualifier text, name text, depth int, piece text)
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    t record;
+    size int;
+BEGIN
+    depth := 0;
+    expression := ltrim(expression);
+    FOR t IN SELECT x.*, lead(x.written) OVER (ORDER BY x.place) AS next FROM risk_alert_internal._expression_terms(expression) x LOOP
+        size := strpos(expression, t.written) - 1 + CASE t.kind WHEN 'call' THEN strpos(t.written, '(') ELSE length(t.written) END;
+        size := COALESCE(size + strpos(substr(expression, size + 1), t.next) - 1, length(expression));
+        place := t.place; kind := t.kind; qualifier := t.qualifier; name := t.name;
+        piece := left(expression, size);
+        RETURN NEXT;
+        expression := substr(expression, size + 1);
+        depth := depth + CASE WHEN t.kind = 'call' OR t.written = '(' THEN 1 WHEN t.written = ')' THEN -1 ELSE 0 END;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._expression_pieces(text) IS 'internal: the terms of an expression, with all of its text';
+
+-- An expression with OR, BETWEEN or CASE outside parentheses is a single conjunct.
+CREATE FUNCTION risk_alert_internal._conjuncts(expression text) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT ARRAY(SELECT rtrim(string_agg(p.piece, '' ORDER BY p.place))
+                   FROM (SELECT t.*, count(*) FILTER (WHERE t.word = 'and') OVER (ORDER BY t.place) AS n,
+                                bool_or(t.word IN ('or', 'between', 'case')) OVER () IS TRUE AS is_whole
+                           FROM (SELECT *, CASE WHEN (depth, kind) = (0, 'other') THEN name END AS word
+                                   FROM risk_alert_internal._expression_pieces(expression)) t) p
+                  WHERE p.is_whole OR p.word IS DISTINCT FROM 'and'
+                  GROUP BY CASE WHEN NOT p.is_whole THEN p.n END ORDER BY min(p.place))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._conjuncts(text) IS 'internal: the conditions that AND joins in an expression';
+
+CREATE FUNCTION risk_alert_internal._expression_outline(expression text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT string_agg(CASE WHEN t.kind = 'string' THEN t.written ELSE concat(NULLIF(t.qualifier, 'event') || '.', t.name) END, ' ' ORDER BY t.place)
+      FROM risk_alert_internal._expression_terms(expression) t WHERE t.kind <> 'cast' AND t.written NOT IN ('(', ')', '[', ']')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._expression_outline(text) IS
+    'internal: an expression without what its canonical form may add or remove: casts, parentheses and "event."';
+
 CREATE FUNCTION risk_alert_internal._first_name(expression text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN (SELECT t.name FROM risk_alert_internal._expression_terms(expression) t WHERE t.place = 1);

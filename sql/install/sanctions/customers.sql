@@ -64,7 +64,7 @@ CREATE FUNCTION risk_alert_internal._find_customers(s risk_alert.stream, r risk_
     SET row_security = off
 AS $$
 DECLARE
-    comparison CONSTANT record := jsonb_populate_record(NULL::risk_alert_internal._sanctions_parts, COALESCE(r.comparison, '{}'));
+    comparison CONSTANT record := (SELECT c FROM jsonb_to_record(COALESCE(r.comparison, '{}')) c (function text, operand text, version text, threshold text));
     by_name CONSTANT bool := comparison.function = 'name_score';
     expression CONSTANT text := CASE WHEN by_name AND comparison.version IN ('2', '3', '4')
                                           AND comparison.threshold IS NOT NULL

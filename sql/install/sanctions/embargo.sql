@@ -30,56 +30,50 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._uncoded_countries(text) IS 'internal: the entries of a list that are no country codes';
 
-CREATE FUNCTION risk_alert_internal._add_embargo_rules(stream text, id text, embargo text, party text, iban text, bic text,
-                                                       country text, customers bool, decision text, status text, entity text, path text)
-    RETURNS SETOF text
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+-- Returns the parts of check c for its embargo.  The fields that it searches for countries can be those of other calls with the
+-- same name, among "checks".
+CREATE FUNCTION risk_alert_internal._embargo_parts(c jsonb, id text, party text, checks jsonb)
+    RETURNS SETOF risk_alert_internal._sanctions_part
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    wrong record := risk_alert_internal._uncoded_countries(embargo);
-    functions CONSTANT text[] := '{iban_country,bic_country,country_code}';
-    operands CONSTANT text[] := ARRAY(SELECT risk_alert_internal._event_operand(a) || '::text' FROM unnest(ARRAY[iban, bic, country]) a);
+    operands CONSTANT text[] := ARRAY(SELECT risk_alert_internal._event_operand(c ->> a) || '::text' FROM unnest('{iban,bic,country}'::text[]) a);
     -- a hit's name begins with the payee or the account, since a hit cannot be cleared if that part is empty
     payee CONSTANT text := format('concat_ws('', '', %s, %s)', COALESCE('NULLIF(' || party || ', '''')', 'NULL::text'),
                                   COALESCE('NULLIF(' || operands[1] || ', '''')', 'NULL::text'));
+    listed text;
+    unknown text;
 BEGIN
-    IF num_nonnulls(iban, bic, country) = 0 AND NOT EXISTS (
-        SELECT FROM risk_alert.stream_references r WHERE r.stream = $1 AND r.reference IN (id || '_text', id || '_address')) THEN
-        RAISE invalid_parameter_value USING MESSAGE = 'no column was given for the embargo',
-            HINT = 'Pass at least one of the arguments iban, bic, country, address and free_text.';
-    ELSIF NOT EXISTS (SELECT FROM risk_alert.list_entries l WHERE l.list = embargo) THEN
-        RAISE object_not_in_prerequisite_state USING MESSAGE = format('list "%s" is empty or does not exist', embargo),
-            DETAIL = 'An embargo needs a list of two-letter country codes, which you keep yourself.',
-            HINT = 'Make it with risk_alert.create_list() and risk_alert.list_add().';
-    ELSIF wrong.entries IS NOT NULL THEN
-        RAISE invalid_parameter_value USING MESSAGE = format('list "%s" has entries that are no country codes', embargo),
-            DETAIL = format('These are not two-letter codes in capitals: %s.', wrong.entries), HINT = wrong.remedy;
-    ELSIF customers AND NOT EXISTS (SELECT FROM risk_alert.sanctions_lists) THEN
-        RAISE WARNING 'stored customers are not checked for the embargo until a sanctions list is loaded'
-            USING HINT = format('SELECT * FROM risk_alert.rescan(%L, as_of => now()) -- now, and after each change of the list', stream);
-    END IF;
-    IF num_nonnulls(iban, bic, country) = 0 THEN
-        RETURN;
-    END IF;
-    PERFORM risk_alert_internal._add_cause_reference(stream, id || '_embargo', 'embargo', payee || operands[2:], customers, path);
-    RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_embargo', NULL,
-        (SELECT '(' || string_agg(format('risk_alert.in_list(%L, risk_alert.%s(%s))', embargo, p.code, p.operand), ' OR ') || ')'
-           FROM unnest(functions, operands) p (code, operand) WHERE p.operand IS NOT NULL)
-        || format(' AND %I.entry IS NOT NULL', id || '_embargo'),
-        decision, 'critical', 'the country is under an embargo', status, entity, path);
+    -- Payments whose country cannot be determined are reviewed.  Domestic account numbers and bank codes in the IBAN and BIC
+    -- columns are exempt, since they have no country.
+    SELECT string_agg(format('risk_alert.in_list(%L, risk_alert.%s(%s))', c ->> 'embargo', p.code, p.operand), ' OR '),
+           string_agg(format('%1$s ~ %2$L AND risk_alert.%3$s(%1$s) IS NULL', p.operand, p.pattern, p.code), ' OR ')
+      INTO listed, unknown
+      FROM unnest('{iban_country,bic_country,country_code}'::text[], operands,
+                  ARRAY['[^ -~]|(^|[^A-Za-z0-9])[A-Za-z]{2}[0-9]{2} ?[A-Za-z0-9]{4}', '[^ 0-9-]', '[^ ]']) p (code, operand, pattern)
+     WHERE p.operand IS NOT NULL;
+    RETURN QUERY
+        SELECT id || '_embargo', v.name, true, risk_alert_internal._cause_match(c, v.name, v.cause, VARIADIC v.hit), NULL,
+               format(CASE WHEN cardinality(array_remove(operands, NULL)) > 1 THEN '(%s)' ELSE '%s' END || ' AND %I.entry IS NOT NULL', v.test, v.name),
+               v.decision, v.severity, v.reason
+          FROM (VALUES (id || '_embargo', 'embargo', payee || operands[2:], listed, c ->> 'decision', 'critical', 'the country is under an embargo'),
+                       (id || '_embargo_unknown', 'country', party || operands, unknown, 'review', 'medium',
+                        'the country is not known, so it cannot be checked for an embargo')) v (name, cause, hit, test, decision, severity, reason)
+         WHERE v.test IS NOT NULL;
 
-    PERFORM risk_alert_internal._add_cause_reference(stream, id || '_embargo_unknown', 'country', party || operands, customers, path);
-
-    -- Review payments whose country cannot be determined.  Domestic account numbers and bank codes in the IBAN and
-    -- BIC columns are exempt, since they have no country.
-    RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_embargo_unknown', NULL,
-        (SELECT '(' || string_agg(format('(%1$s ~ %2$L AND risk_alert.%3$s(%1$s) IS NULL)', p.operand, p.pattern, p.code), ' OR ') || ')'
-           FROM unnest(functions, operands, ARRAY['[^ -~]|(^|[^A-Za-z0-9])[A-Za-z]{2}[0-9]{2} ?[A-Za-z0-9]{4}',
-                                                  '[^ 0-9-]', '[^ ]']) p (code, operand, pattern)
-          WHERE p.operand IS NOT NULL) || format(' AND %I.entry IS NOT NULL', id || '_embargo_unknown'),
-        'review', 'medium', 'the country is not known, so it cannot be checked for an embargo', status, entity, path);
+    -- only three countries are looked up; a field with more is reviewed
+    RETURN QUERY
+        SELECT id || f.suffix, r, true, risk_alert_internal._cause_match(o, r, 'embargo', operand), NULL,
+               format('%1$s <> ''{}'' AND (%2$s OR cardinality(%1$s) > 3) AND %3$I.entry IS NOT NULL', named,
+                      (SELECT string_agg(format('risk_alert.in_list(%L, (%s)[%s])', c ->> 'embargo', named, n), ' OR ') FROM generate_series(1, 3) n), r),
+               'review', 'high', 'a country under an embargo is mentioned'
+          FROM jsonb_array_elements(checks) o, (VALUES ('address', '_address'), ('party', ''), ('free_text', '_text')) f (argument, suffix),
+               concat(id, f.suffix, '_country') r, concat(risk_alert_internal._event_operand(o ->> f.argument), '::text') operand,
+               format('risk_alert.countries_in(%s)', operand) named
+         WHERE COALESCE(o ->> 'adds_to', o ->> 'name') = id AND o ? f.argument AND NOT (f.argument = 'party' AND o @> '{"customers": true}')
+           AND COALESCE(c ->> 'version', '0.7') >= '0.6'
+         ORDER BY r COLLATE "C";
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._add_embargo_rules(text, text, text, text, text, text, text, bool, text, text, text, text) IS
-    'internal: creates the rules of an embargo, and returns their names';
+COMMENT ON FUNCTION risk_alert_internal._embargo_parts(jsonb, text, text, jsonb) IS 'internal: the references and rules of an embargo';

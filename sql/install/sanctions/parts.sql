@@ -1,5 +1,11 @@
--- The rules of a sanctions check that look at parts of a field: the name before an address, rare words, and the identifiers and
--- countries that it mentions.  The field's own reference still compares all of it, so a wrong split loses no hit.
+-- Generates the references and rules of a sanctions check from its arguments.  Nothing here reads the database.
+--
+-- A check is an object with the arguments of create_sanctions_rules(), and these:
+--   adds_to         the check whose name its rules bear, if it was a later call with the same name
+--   uncertain_hits  review or deny, if they have a rule of their own; otherwise as_certain
+--   version         0.4, 0.5 or 0.6, if it has the rules of that release, until upgrade_sanctions_rules()
+--
+-- Operators are spelled as in stored expressions (~~ for LIKE), since declared.sql compares the two.
 
 -- Stores the rare words of each company's name.  A word is rare if few entries of its list have it, and no listed
 -- person's name has it.  That leaves out "zavod" or "comercializadora" without a list of such words.  The threshold
@@ -28,119 +34,198 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_rare_words(text, bigint) IS 'internal: sets sanctioned_names.rare_words for a list';
 
--- A field that a check compares.  "id" names its reference and rule, and "kind" is name, address or text.  "listed" is the
--- condition on the entries, in which @ stands for the reference.  "path" is the search_path for "operand".
-CREATE TYPE risk_alert_internal._checked_field AS (
-    stream text, id text, kind text, operand text, threshold text, listed text, customers bool, status text, entity text, path text);
-COMMENT ON TYPE risk_alert_internal._checked_field IS 'internal: a field of a sanctions check';
-
--- Creates a reference to the lists, and a rule that asks for a review.  In "match", @ stands for the reference, and #1 for
--- "operand".  If the reference exists, nothing changes, so a rule that users have altered or dropped stays so.
-CREATE FUNCTION risk_alert_internal._add_part_rule(f risk_alert_internal._checked_field, suffix text, match text, operand text,
-                                                   condition text, reason text) RETURNS SETOF text
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+-- Prepares an argument for use in a match.  Columns are qualified with "event", since they could otherwise mean
+-- those of sanctioned_names.
+CREATE FUNCTION risk_alert_internal._event_operand(argument text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    ref CONSTANT text := quote_ident(f.id || suffix);
-BEGIN
-    IF NOT EXISTS (SELECT FROM risk_alert.stream_references r WHERE (r.stream, r.reference) = (f.stream, f.id || suffix)) THEN
-        PERFORM risk_alert_internal._create_reference(f.stream, ref, 'risk_alert.sanctioned_names',
-            (SELECT string_agg(replace(p.piece, '@.', ref || '.'), operand ORDER BY p.n)
-               FROM string_to_table(match, '#1') WITH ORDINALITY p (piece, n)),
-            ref || '.name <> ' || ref || '.main_name', NULL, f.path, risk_alert_internal._ticket());
-        RETURN NEXT risk_alert_internal._add_sanctions_rule(f.stream, f.id || suffix, ref, condition, 'review', 'high', reason,
-                                                            CASE suffix WHEN '_dismissed' THEN 'shadow' ELSE f.status END, f.entity, f.path);
-    END IF;
-END
+    SELECT '(' || string_agg(CASE WHEN t.kind = 'column' AND t.qualifier IS NULL THEN 'event.' ELSE '' END || t.piece, '' ORDER BY t.place) || ')'
+      FROM risk_alert_internal._expression_pieces(argument) t
 $$;
-COMMENT ON FUNCTION risk_alert_internal._add_part_rule(risk_alert_internal._checked_field, text, text, text, text, text) IS
-    'internal: see _add_part_rules()';
+COMMENT ON FUNCTION risk_alert_internal._event_operand(text) IS 'internal: a column or expression of the event, as a match has it';
 
--- Adds the rules that a field lacks, and returns their names.  Each fires only if those before it have found nothing.
-CREATE FUNCTION risk_alert_internal._add_part_rules(f risk_alert_internal._checked_field) RETURNS SETOF text
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+CREATE FUNCTION risk_alert_internal._sanctions_defaults() RETURNS jsonb
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN '{"customers": false, "threshold": 0.7, "decision": "deny", "status": "active"}'::jsonb;
+COMMENT ON FUNCTION risk_alert_internal._sanctions_defaults() IS 'internal: the defaults of create_sanctions_rules()';
+
+-- Returns the condition on the list entries that a check compares.
+CREATE FUNCTION risk_alert_internal._listed(c jsonb, reference text) RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    splits CONSTANT bool := f.kind = 'name' AND NOT f.customers;
-    score CONSTANT text := CASE f.kind WHEN 'name' THEN 'risk_alert.name_score(#1, @.name, 4)'
-        ELSE 'risk_alert.name_score_in_text(#1, @.name)' END;
-    is_hit CONSTANT text := format('risk_alert.name_grade(#1, @.name, @.kind, %L) <> ''none''', f.kind);
-    words CONSTANT text := CASE f.kind WHEN 'name' THEN 'risk_alert.rare_words(#1)' ELSE 'risk_alert.rare_words(#1, true)' END;
-    nothing_yet text := format('%I.entry IS NULL', f.id);
-BEGIN
-    IF splits THEN
-        RETURN QUERY SELECT * FROM risk_alert_internal._add_part_rule(f, '_part',
-            format('%s >= %s AND %s AND (%s) AND %s', score, f.threshold, f.listed,
-                   replace(risk_alert_internal._strong_alias('#1', 'entry'), 'entry.', '@.'), is_hit),
-            format('NULLIF(risk_alert.name_part(%1$s), %1$s)', f.operand), nothing_yet, 'name like %s');
-        nothing_yet := nothing_yet || format(' AND %I.entry IS NULL', f.id || '_part');
-    END IF;
-
-    -- Add the rule for rare words, except for an address, where a rare word would be the town.  A name with further
-    -- rare words is probably another company, and matches only if the entry has a long rare word or several.
-    IF f.kind <> 'address' THEN
-        RETURN QUERY SELECT * FROM risk_alert_internal._add_part_rule(f, '_word',
-            concat(format('@.rare_words && %1$s AND %2$s AND @.rare_words <@ %1$s AND (%3$s < %4$s OR NOT %5$s)', words, f.listed, score, f.threshold, is_hit),
-                   CASE f.kind WHEN 'name' THEN format(' AND (length(@.rare_words[1]) >= 10 OR cardinality(@.rare_words) > 1 '
-                                                       'OR %s <@ risk_alert.rare_words(@.name, true))', words) END),
-            CASE WHEN splits THEN format('risk_alert.name_part(%s)', f.operand) ELSE f.operand END, NULL, 'has the rare word of %s');
-        nothing_yet := nothing_yet || format(' AND %I.entry IS NULL', f.id || '_word');
-    END IF;
-    RETURN QUERY SELECT * FROM risk_alert_internal._add_part_rule(f, '_dismissed',
-        format('%s >= %s AND %s AND NOT @.weak', score, f.threshold, replace(f.listed, ' AND risk_alert.rescan_on_load()', '')),
-        f.operand, nothing_yet, 'resembles %s, but is no hit');
-    IF splits OR f.kind <> 'name' THEN
-        RETURN QUERY SELECT * FROM risk_alert_internal._add_part_rule(f, '_mention',
-            format('@.identifier_keys && risk_alert.identifiers_in(#1) AND %s AND risk_alert.part_of_hit(#1, @.main_name)', f.listed),
-            f.operand, NULL, 'mentions an identifier of %s');
-    END IF;
-
-    -- give the rules for parts and rare words the decision that the field's own rules give to an uncertain hit
-    PERFORM risk_alert.alter_rule(t.stream, t.rule, decision => d.decision)
-       FROM risk_alert.rules t,
-            LATERAL (SELECT p.decision FROM risk_alert.rules p WHERE p.stream = f.stream AND p.rule IN (f.id, f.id || '_possible')
-                      ORDER BY p.rule DESC LIMIT 1) d
-      WHERE t.stream = f.stream AND t.rule IN (f.id || '_part', f.id || '_word') AND f.kind = 'name' AND t.decision <> d.decision;
-END
+    SELECT format('%I.delisted_at IS NULL', reference) || CASE WHEN c -> 'customers' = 'true' THEN ' AND risk_alert.rescan_on_load()' ELSE '' END
+           || format(CASE count(*) WHEN 0 THEN '' WHEN 1 THEN ' AND %I.list = %s' ELSE ' AND %I.list = ANY (ARRAY[%s])' END,
+                     reference, string_agg(quote_literal(l), ', '))
+      FROM string_to_table(c ->> 'lists', ', ') l
 $$;
-COMMENT ON FUNCTION risk_alert_internal._add_part_rules(risk_alert_internal._checked_field) IS
-    'internal: creates the rules on the name before an address, rare words, dismissed hits and mentioned identifiers';
+COMMENT ON FUNCTION risk_alert_internal._listed(jsonb, text) IS 'internal: the part of a match that selects the entries';
 
--- Gives each field of the check "id" a rule for embargoed countries.  The fields and the embargo can come from different calls.
--- Only three countries are looked up; a field with more is reviewed.
-CREATE FUNCTION risk_alert_internal._add_country_rules(stream text, id text, embargo text, status text) RETURNS SETOF text
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+-- Returns the match of a reference to sanctions_cause, which always finds its row, so that a rule which compares no names
+-- still has hits.  "operands" are the expressions whose values make up the name of a hit.
+CREATE FUNCTION risk_alert_internal._cause_match(c jsonb, reference text, cause text, VARIADIC operands text[]) RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-#variable_conflict use_variable
+    SELECT format('%I.entry = %L%s%s', reference, cause, string_agg(format(' AND risk_alert.part_of_hit(%s, %I.name)', o, reference), ''),
+                  CASE WHEN c -> 'customers' = 'true' THEN ' AND risk_alert.rescan_on_load()' END)
+      FROM unnest(operands) o WHERE o IS NOT NULL
+$$;
+COMMENT ON FUNCTION risk_alert_internal._cause_match(jsonb, text, text, text[]) IS 'internal: the match for a rule that compares no names';
+
+-- A rule, and the reference of the same name unless "match" is NULL.  "main" is the first rule for the same field.
+-- "decision" is deny, review, or uncertain: what the check does with uncertain hits.  In "reason", %s stands for the entry.
+CREATE TYPE risk_alert_internal._sanctions_part AS (
+    main text, name text, is_cause bool, match text, order_by text, condition text, decision text, severity text, reason text);
+COMMENT ON TYPE risk_alert_internal._sanctions_part IS 'internal: a rule of a sanctions check, with its reference';
+
+-- Returns the parts that compare one field, whose kind is name, text or address.  The field's own reference compares all of it,
+-- so a wrong split loses no hit.  "birth" and "country" are operands, and "details" makes them part of a hit.
+CREATE FUNCTION risk_alert_internal._field_parts(c jsonb, id text, kind text, operand text, birth text, country text, details text)
+    RETURNS SETOF risk_alert_internal._sanctions_part
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
 DECLARE
-    f record;
+    version CONSTANT text := COALESCE(c ->> 'version', '0.7');
+    splits CONSTANT bool := kind = 'name' AND c -> 'customers' = 'false';
+    -- in these formats, the first argument is an operand, and the second a reference
+    score CONSTANT text := CASE kind WHEN 'name' THEN format('risk_alert.name_score(%%1$s, %%2$I.name, %s)',
+                                                             CASE version WHEN '0.4' THEN 2 WHEN '0.7' THEN 4 ELSE 3 END)
+                                     ELSE 'risk_alert.name_score_in_text(%1$s, %2$I.name)' END;
+    alike CONSTANT text := score || ' >= ' || (c ->> 'threshold') || ' AND %3$s';
+    is_hit CONSTANT text := format('risk_alert.name_grade(%%1$s, %%2$I.name, %%2$I.kind%s) <> ''none''',
+                                   CASE WHEN version >= '0.6' THEN ', ' || quote_literal(kind) END);
+    -- Weak aliases are not enough for a hit, except a company's short name of several words, such as "NPP Klass", which OFAC
+    -- calls weak.  An acronym alone is too common.
+    strong CONSTANT text := concat('NOT %2$I.weak', CASE WHEN version >= '0.6' THEN
+        ' OR %2$I.kind = ''organisation'' AND %2$I.name ~~ ''%% %%'' AND ' || score || ' >= 0.8' END);
+    words CONSTANT text := CASE kind WHEN 'name' THEN 'risk_alert.rare_words(%1$s)' ELSE 'risk_alert.rare_words(%1$s, true)' END;
+
+    same_birth CONSTANT text := 'risk_alert.birth_date_agrees(' || NULLIF(birth, '') || format(', %I.birth_dates)', id);
+    -- a hit is doubtful if the date of birth differs, or if the country does and no date of birth agrees, since people move
+    doubt CONSTANT text := '(' || NULLIF(concat_ws(' OR ', same_birth || ' IS FALSE',
+        'risk_alert.country_agrees(' || NULLIF(country, '') || format(', %I.countries) IS FALSE%s', id, ' AND ' || same_birth || ' IS NOT TRUE')), '') || ')';
+    certain CONSTANT text := format('(NOT %2$I.weak AND risk_alert.name_grade(%1$s, %2$I.name, %2$I.kind) = ''certain'')', operand, id);
+    is_split CONSTANT bool := c ->> 'uncertain_hits' IN ('review', 'deny');
+    hit CONSTANT text := format('%I.entry IS NOT NULL', id);
+    listed CONSTANT text := risk_alert_internal._listed(c, id);
+    nothing_yet text := format('%I.entry IS NULL', id);
+    p record;
 BEGIN
-    IF embargo IS NULL THEN
-        SELECT l, r.status INTO embargo, status FROM risk_alert.rules r, risk_alert_internal._lists_used(r.condition) l
-         WHERE r.stream = $1 AND r.rule IN (id || '_embargo', id || '_country', id || '_text_country', id || '_address_country') ORDER BY r.rule, l;
+    IF kind = 'name' THEN
+        RETURN NEXT (id, id, false,
+            format(alike || ' AND (' || strong || '%4$s)%5$s' || CASE version WHEN '0.4' THEN '' ELSE ' AND ' || is_hit END,
+                   operand, id, listed, ' OR ' || same_birth, details),
+            concat_ws(', ', doubt, CASE WHEN version > '0.4' THEN certain || ' DESC' END, format(score || ' DESC', operand, id)),
+            concat_ws(' AND ', hit, 'NOT ' || doubt, CASE WHEN is_split THEN certain || ' IS NOT FALSE' END),
+            c ->> 'decision', 'critical', 'name like %s')::risk_alert_internal._sanctions_part;
+        RETURN QUERY SELECT id, id || '_doubtful', false, NULL, NULL, hit || ' AND ' || doubt, 'review', 'medium',
+                            'name like %s, but the date of birth or the country differs' WHERE doubt IS NOT NULL;
+        RETURN QUERY SELECT id, id || '_possible', false, NULL, NULL, concat_ws(' AND ', hit, 'NOT ' || doubt, 'NOT ' || certain),
+                            'uncertain', 'high', 'name like %s' WHERE is_split;
+    ELSE
+        -- a ship's name of one word must match exactly, since many are first names that resemble a word of many texts
+        RETURN QUERY SELECT id, id, false,
+            format(alike || ' AND NOT %2$I.weak AND (%2$I.kind IS DISTINCT FROM ''vessel'' OR %2$I.name ~~ ''%% %%'' OR ' || score || ' = 1)'
+                   || CASE WHEN version < '0.6' THEN '' ELSE ' AND ' || is_hit END, operand, id, listed),
+            format(score || ' DESC', operand, id), hit, 'review', 'high', kind || ' mentions %s';
     END IF;
-    FOR f IN
-        SELECT r.reference || '_country' AS id, c.operand, format('risk_alert.countries_in(%s)', c.operand) AS found, u.entity,
-               risk_alert_internal._calls(r.match, 'rescan_on_load') AS customers,
-               CASE status WHEN 'active' THEN risk_alert_internal._status_beside(r, u, r.reference || '_country') ELSE status END AS status
-          FROM risk_alert.stream_references r JOIN risk_alert.rules u ON (u.stream, u.rule) = (r.stream, r.reference)
-          JOIN risk_alert_internal._sanctions_parts c ON (c.stream, c.reference) = (r.stream, r.reference)
-         WHERE r.stream = $1 AND r.reference IN (id, id || '_text', id || '_address') AND c.threshold IS NOT NULL AND embargo IS NOT NULL
-           AND NOT (r.reference = id AND risk_alert_internal._calls(r.match, 'rescan_on_load'))
-           AND NOT EXISTS (SELECT FROM risk_alert.stream_references e WHERE (e.stream, e.reference) = ($1, r.reference || '_country'))
-         ORDER BY 1
+    RETURN QUERY SELECT id, id || '_script', true, risk_alert_internal._cause_match(c, id || '_script', 'script', operand), NULL,
+        format(CASE kind WHEN 'name' THEN 'risk_alert.name_is_comparable(%s) IS NOT TRUE' ELSE 'NOT risk_alert.name_is_comparable(%s, true)' END
+               || ' AND %I.entry IS NOT NULL', operand, id || '_script'), 'review', 'medium',
+        CASE kind WHEN 'name' THEN 'the name is missing, or' ELSE 'the text' END || ' cannot be compared with the sanctions lists'
+     WHERE version > '0.4';
+
+    -- An address gets no rule for rare words, since that would be the town.  A name with further rare words is probably another
+    -- company, and matches only if the entry has a long rare word or several.
+    FOR p IN
+        SELECT id || v.suffix AS name, v.* FROM (VALUES
+            ('_part', splits, alike || ' AND (' || strong || ') AND ' || is_hit,
+             format('NULLIF(risk_alert.name_part(%1$s), %1$s)', operand), 'name like %s'),
+            ('_word', kind <> 'address',
+             concat('%2$I.rare_words && ', words, ' AND %3$s AND %2$I.rare_words <@ ', words,
+                    ' AND (', score, ' < ', c ->> 'threshold', ' OR NOT ', is_hit, ')',
+                    CASE kind WHEN 'name' THEN ' AND (length(%2$I.rare_words[1]) >= 10 OR cardinality(%2$I.rare_words) > 1 OR '
+                                               || words || ' <@ risk_alert.rare_words(%2$I.name, true))' END),
+             CASE WHEN splits THEN format('risk_alert.name_part(%s)', operand) ELSE operand END, 'has the rare word of %s'),
+            ('_dismissed', true, alike || ' AND NOT %2$I.weak', operand, 'resembles %s, but is no hit'),
+            ('_mention', splits OR kind <> 'name',
+             '%2$I.identifier_keys && risk_alert.identifiers_in(%1$s) AND %3$s AND risk_alert.part_of_hit(%1$s, %2$I.main_name)',
+             operand, 'mentions an identifier of %s')) v (suffix, applies, match, compared, reason)
+         WHERE v.applies AND version >= '0.6'
     LOOP
-        PERFORM risk_alert_internal._add_cause_reference(stream, f.id, 'embargo', ARRAY[f.operand], f.customers, 'pg_catalog');
-        RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, f.id, NULL,
-            format('%1$s <> ''{}'' AND (%2$s OR cardinality(%1$s) > 3) AND %3$I.entry IS NOT NULL', f.found,
-                   (SELECT string_agg(format('risk_alert.in_list(%L, (%s)[%s])', embargo, f.found, n), ' OR ') FROM generate_series(1, 3) n), f.id),
-            'review', 'high', 'a country under an embargo is mentioned', f.status,
-            (SELECT string_agg(quote_ident(k), ', ') FROM unnest(f.entity) k), 'pg_catalog');
+        RETURN QUERY SELECT id, p.name, false,
+            format(p.match, p.compared, p.name, risk_alert_internal._listed(CASE p.suffix WHEN '_dismissed' THEN c - 'customers' ELSE c END, p.name)),
+            format('%1$I.name <> %1$I.main_name', p.name),
+            format('%I.entry IS NOT NULL', p.name) || CASE WHEN p.suffix IN ('_part', '_dismissed') THEN ' AND ' || nothing_yet ELSE '' END,
+            CASE WHEN kind = 'name' AND p.suffix IN ('_part', '_word') THEN 'uncertain' ELSE 'review' END, 'high', p.reason;
+        nothing_yet := nothing_yet || format(' AND %I.entry IS NULL', p.name);
     END LOOP;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._add_country_rules(text, text, text, text) IS
-    'internal: creates the rules for an embargoed country in a name, an address or a text';
+COMMENT ON FUNCTION risk_alert_internal._field_parts(jsonb, text, text, text, text, text, text) IS
+    'internal: the references and rules that compare a name, a text or an address';
+
+-- Returns the references and rules of a check in a definition, in their order.  "member" is references or rules.
+CREATE FUNCTION risk_alert_internal._sanctions_objects(definition jsonb, c jsonb)
+    RETURNS TABLE (member text, name text, main text, object jsonb)
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    id CONSTANT text := COALESCE(c ->> 'adds_to', c ->> 'name');
+    is_old CONSTANT bool := c @> '{"version": "0.4"}';
+    party CONSTANT text := risk_alert_internal._event_operand(c ->> 'party') || '::text';
+    birth CONSTANT text := risk_alert_internal._event_operand(c ->> 'birth_date');
+    country CONSTANT text := risk_alert_internal._event_operand(c ->> 'country') || '::text';
+    -- make the date of birth and the country part of the hit, so that a clearance covers only the values that were checked
+    detail CONSTANT text := ' AND risk_alert.part_of_hit(concat_ws('', ''';
+    details CONSTANT text := concat(', NULLIF(to_jsonb(' || birth || ') #>> ''{}'', '''')', ', NULLIF(' || country || ', '''')');
+    entity CONSTANT text := COALESCE(definition ->> 'entity',
+                                     (SELECT string_agg(quote_ident(k), ', ') FROM jsonb_array_elements_text(definition -> 'key') k));
+    p risk_alert_internal._sanctions_part;
+BEGIN
+    c := risk_alert_internal._sanctions_defaults() || c;
+    FOR p IN
+        SELECT * FROM risk_alert_internal._field_parts(c, id, 'name', party, COALESCE(birth, ''), COALESCE(country, ''),
+                                                       COALESCE(detail || NULLIF(details, '') || '))', ''))
+         UNION ALL
+        SELECT r, r, false,
+               format('%1$I.identifier_keys && risk_alert.identifier_forms(%2$s::text) AND %3$s AND risk_alert.part_of_hit(%2$s::text, %1$I.main_name)%4$s',
+                      r, risk_alert_internal._event_operand(c ->> 'identifier'), risk_alert_internal._listed(c, r),
+                      detail || ', ' || party || details || '))'),
+               format('%1$I.name <> %1$I.main_name', r), format('%I.entry IS NOT NULL', r), c ->> 'decision', 'critical', 'identifier of %s'
+          FROM concat(id, '_identifier') r WHERE c ? 'identifier'
+         UNION ALL
+        SELECT t.* FROM (VALUES ('text', 'free_text'), ('address', 'address')) f (kind, argument),
+                        risk_alert_internal._field_parts(c, id || '_' || f.kind, f.kind,
+                                                         risk_alert_internal._event_operand(c ->> f.argument) || '::text', '', '', '') t
+         UNION ALL
+        SELECT * FROM risk_alert_internal._embargo_parts(c, id, party, definition -> 'sanctions') WHERE c ? 'embargo'
+    LOOP
+        SELECT 'references', p.name, p.main, jsonb_strip_nulls(jsonb_build_object(
+                   'name', p.name, 'table', CASE WHEN p.is_cause THEN 'risk_alert.sanctions_cause' ELSE 'risk_alert.sanctioned_names' END,
+                   'match', p.match, 'order_by', p.order_by))
+          INTO member, name, main, object;
+        IF p.match IS NOT NULL THEN
+            RETURN NEXT;
+        END IF;
+
+        -- The priority is above that of rules that approve, and at_least() keeps a review from overriding a denial.
+        member := 'rules';
+        object := jsonb_strip_nulls(jsonb_build_object(
+            'name', p.name, 'condition', p.condition || CASE WHEN p.decision = 'deny' OR is_old THEN '' ELSE ' AND risk_alert.at_least()' END,
+            'points', CASE p.decision WHEN 'deny' THEN 100 ELSE 0 END, 'severity', p.severity,
+            'reason', format(p.reason, format('{%1$I.name}, entry {%1$I.entry} of list {%1$I.list}', CASE WHEN p.match IS NULL THEN p.main ELSE p.name END)),
+            'status', CASE WHEN substr(p.name, length(p.main) + 1) = '_dismissed' THEN 'shadow' ELSE c ->> 'status' END,
+            'decision', CASE WHEN p.decision <> 'uncertain' THEN p.decision WHEN c ->> 'uncertain_hits' = 'review' THEN 'review' ELSE c ->> 'decision' END,
+            'priority', CASE WHEN p.decision = 'deny' OR NOT is_old THEN 1000 END,
+            'entity', CASE WHEN c -> 'customers' = 'true' THEN entity END,
+            'alert_on_refusal', CASE WHEN p.is_cause OR p.name = id || '_possible' THEN true END));
+        RETURN NEXT;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._sanctions_objects(jsonb, jsonb) IS 'internal: generates the references and rules of a sanctions check';

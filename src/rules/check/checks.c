@@ -40,6 +40,7 @@ PG_FUNCTION_INFO_V1(ra_columns);
 PG_FUNCTION_INFO_V1(ra_sample);
 PG_FUNCTION_INFO_V1(ra_check_condition);
 PG_FUNCTION_INFO_V1(ra_check_input);
+PG_FUNCTION_INFO_V1(ra_check_value);
 PG_FUNCTION_INFO_V1(ra_check_input_types);
 PG_FUNCTION_INFO_V1(ra_check_reason);
 PG_FUNCTION_INFO_V1(ra_uses_feature);
@@ -181,6 +182,13 @@ Datum
 ra_check_input(PG_FUNCTION_ARGS)
 {
 	return check_expression(fcinfo, RA_EXPR_INPUT);
+}
+
+/* risk_alert_internal._check_value(): the same for an expression of any type, without features */
+Datum
+ra_check_value(PG_FUNCTION_ARGS)
+{
+	return check_expression(fcinfo, RA_EXPR_VALUE);
 }
 
 /*

@@ -184,22 +184,22 @@ SELECT create_reference('old', 'sanctions', 'sanctioned_names',
     'name_score(event.payee::text, sanctions.name, 2) DESC');
 SELECT create_rule('old', 'sanctions', 'sanctions.entry IS NOT NULL', 100, decision => 'deny', priority => 1000);
 SELECT create_reference('old', 'sanctions_text', 'sanctioned_names',
-    'name_score_in_text(event.iban::text, sanctions_text.name) >= 0.7 AND sanctions_text.delisted_at IS NULL');
+    $$name_score_in_text(event.iban::text, sanctions_text.name) >= 0.7 AND sanctions_text.delisted_at IS NULL AND NOT sanctions_text.weak
+      AND (sanctions_text.kind IS DISTINCT FROM 'vessel' OR sanctions_text.name LIKE '% %' OR name_score_in_text(event.iban::text, sanctions_text.name) = 1)$$,
+    'name_score_in_text(event.iban::text, sanctions_text.name) DESC');
 SELECT create_rule('old', 'sanctions_text', 'sanctions_text.entry IS NOT NULL', 0, decision => 'review');
 SELECT alter_stream('old', reads_decision => true, review_within => '1 day')});
 is(pay('old', 'payee', 'Emily Smith', 'Timur Veldanov', 'Jose Garcia'), 'deny deny deny', 'an earlier set-up behaves as before');
 query(q{SELECT drain(); SELECT clear_hits(alert_id, 'a namesake') FROM hits WHERE (stream, name) = ('old', 'Jose Garcia')});
+like(messages(q{BEGIN; SELECT alter_rule('old', 'sanctions', condition => 'sanctions.entry IS NOT NULL AND customer > 0');
+SELECT upgrade_sanctions_rules('old'); ROLLBACK}), qr/"sanctions_script" is created in shadow/,
+	'a check of only some rows does not begin to hold the others');
 is(messages(q{SELECT upgrade_sanctions_rules('old')}), '', 'one call moves it');
 is( pay('old', 'payee', 'Emily Smith', 'Timur Veldanov', 'Jose Garcia', 'Timur Olegovich Veldanov', 'محمد علي'),
 	'approve review approve deny review',
 	'... with its clearances');
 is(query(q{INSERT INTO old (payee, iban) VALUES (NULL, NULL), ('Anna Berg', 'for بشار') RETURNING decision}),
 	"review\nreview", '... and the rules for what cannot be compared');
-
-query(q{SELECT drop_rule('old', 'sanctions_script'); SELECT alter_rule('old', 'sanctions', condition => condition || ' AND customer > 0')
-          FROM rules WHERE (stream, rule) = ('old', 'sanctions')});
-like(messages(q{SELECT upgrade_sanctions_rules('old')}), qr/"sanctions_script" is created in shadow/,
-	'a check of only some rows does not begin to hold the others');
 
 new_stream('texts');
 query(q{ALTER TABLE texts ADD purpose text; SELECT create_sanctions_rules('texts', free_text => 'purpose')});

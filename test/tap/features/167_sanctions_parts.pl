@@ -158,13 +158,17 @@ SELECT create_reference('moved', 'sanctions', 'sanctioned_names',
     $$(NOT sanctions.weak AND name_grade(event.payee::text, sanctions.name, sanctions.kind) = 'certain') DESC,
       name_score(event.payee::text, sanctions.name, 3) DESC$$);
 SELECT create_rule('moved', 'sanctions', $$sanctions.entry IS NOT NULL
-    AND (NOT sanctions.weak AND name_grade(event.payee::text, sanctions.name, sanctions.kind) = 'certain')$$, 100, decision => 'deny', priority => 1000);
+    AND (NOT sanctions.weak AND name_grade(event.payee::text, sanctions.name, sanctions.kind) = 'certain') IS NOT FALSE$$, 100, decision => 'deny', priority => 1000);
 SELECT create_rule('moved', 'sanctions_possible', $$sanctions.entry IS NOT NULL AND at_least()
     AND NOT (NOT sanctions.weak AND name_grade(event.payee::text, sanctions.name, sanctions.kind) = 'certain')$$, 0, decision => 'review', priority => 1000);
 SELECT create_reference('moved', 'sanctions_text', 'sanctioned_names',
-    'name_score_in_text(event.purpose::text, sanctions_text.name) >= 0.7 AND sanctions_text.delisted_at IS NULL AND NOT sanctions_text.weak');
+    $$name_score_in_text(event.purpose::text, sanctions_text.name) >= 0.7 AND sanctions_text.delisted_at IS NULL AND NOT sanctions_text.weak
+      AND (sanctions_text.kind IS DISTINCT FROM 'vessel' OR sanctions_text.name LIKE '% %' OR name_score_in_text(event.purpose::text, sanctions_text.name) = 1)$$,
+    'name_score_in_text(event.purpose::text, sanctions_text.name) DESC');
 SELECT create_rule('moved', 'sanctions_text', 'sanctions_text.entry IS NOT NULL AND at_least()', 0, decision => 'review', priority => 1000);
-SELECT create_rule('moved', 'sanctions_embargo', $$in_list('embargoed', iban_country(iban))$$, 100, decision => 'deny', priority => 1000);
+SELECT create_reference('moved', 'sanctions_embargo', 'sanctions_cause', $$sanctions_embargo.entry = 'embargo'
+    AND part_of_hit(concat_ws(', ', NULLIF(event.payee, ''), NULLIF(event.iban, '')), sanctions_embargo.name)$$);
+SELECT create_rule('moved', 'sanctions_embargo', $$in_list('embargoed', iban_country(iban)) AND sanctions_embargo.entry IS NOT NULL$$, 100, decision => 'deny', priority => 1000);
 UPDATE sanctioned_names SET rare_words = NULL;
 UPDATE sanctions_list SET words_found = NULL;
 SELECT risk_alert_internal._migrate('1min')});

@@ -58,7 +58,7 @@ my %values = (
 		'{"stream": "payments", "max_rows": 1}', '{}', '{"stream": "payments", "max_scan": 2147483647}' ],
 	'regtype[]' => [ q{'{integer}'}, q{'{}'}, q{array_fill('integer'::regtype, ARRAY[100000])} ],
 	(map { my $type = "risk_alert_internal.$_"; ($type => [ ("jsonb_populate_record(NULL::$type, '{\"stream\": \"payments\"}')") x 3 ]) }
-		  qw(_checked_field _tuned_rule)),
+		  qw(_tuned_rule)),
 	'risk_alert_internal._tuned_rule[]' => [ q{'{}'}, q{'{}'}, q{'{NULL}'} ],
 	'boolean[]' => [ q{'{t}'}, q{'{}'}, q{'{NULL}'} ],
 	'risk_alert_internal._event_row' => [ map { "jsonb_populate_record(NULL::risk_alert_internal._event_row, '$_')" }
