@@ -17,7 +17,7 @@ CREATE VIEW risk_alert_internal._limits AS
 COMMENT ON VIEW risk_alert_internal._limits IS 'internal: the rules that are limits, with the arguments of over_limit()';
 
 CREATE VIEW risk_alert.limits AS
-    SELECT s.name AS stream, d.name, d.arguments ->> 'entity' AS entity, d.arguments ->> 'amount' AS amount,
+    SELECT s.name AS stream, d.name, (d.arguments ->> 'entity') COLLATE "C" AS entity, d.arguments ->> 'amount' AS amount,
            (SELECT f.within FROM risk_alert.feature f
              WHERE (f.stream_id, f.name::text) = (d.stream_id, d.name) AND (f.since ~ '^(ever|payment) in ') IS NOT TRUE),
            d.arguments ->> 'maximum' AS maximum, d.arguments ->> 'since' AS since, d.arguments ->> 'filter' AS filter, r.status,

@@ -127,9 +127,9 @@ sub _check_names
 		3, '  and no index hides what the latest version finds');
 	is(one_line(_bank(q{INSERT INTO parcels VALUES (1, 1, 'Fendrel Yarrowick', 'Mill Road 1'), (2, 2, 'Ice Tours', 'Mill Road 2')
 		RETURNING decision})), 'deny approve', 'a sanctions check of 0.6 stops a listed name');
-	is(one_line(_bank(q{SELECT concat_ws(',', s.name, c ->> 'party', c ->> 'version', c ->> 'embargo', c -> 'altered_references', c -> 'altered_rules')
-		  FROM risk_alert.stream s,
-		       jsonb_array_elements(risk_alert_internal._without_sanctions(risk_alert_internal._definition(s.stream_id)) -> 'sanctions') c
+	is(one_line(_bank(q{SELECT concat_ws(',', s, c ->> 'party', c ->> 'version', c ->> 'embargo', c -> 'altered_references', c -> 'altered_rules')
+		  FROM unnest('{clients,parcels,remittances,wires}'::text[]) s,
+		       jsonb_array_elements(substring(risk_alert.export_rules(s), '\$rules\$(.*)\$rules\$')::jsonb -> 'sanctions') c
 		 ORDER BY 1})), 'clients,name,0.6 parcels,recipient,0.6 remittances,payee,0.6,embargoed wires,payee,0.6',
 		'... has its arguments, which generate what it had');
 	like(_bank(q{BEGIN; SET LOCAL client_min_messages = error; SELECT FROM risk_alert.upgrade_sanctions_rules('parcels');
