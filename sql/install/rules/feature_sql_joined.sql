@@ -106,7 +106,8 @@ CREATE FUNCTION risk_alert_internal._joined_feature(s risk_alert.stream, f risk_
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    source risk_alert.stream := (SELECT t FROM risk_alert.stream t WHERE t.stream_id = COALESCE(f.source_id, f.stream_id));
+    -- check_limits() may have replaced the table of "s" with a copy that has the rows of all nodes
+    source risk_alert.stream := COALESCE((SELECT t FROM risk_alert.stream t WHERE t.stream_id = f.source_id), s);
     alias text := CASE subject WHEN 'event' THEN '"row"' ELSE '"next row"' END;
     bounds record := risk_alert_internal._window_bounds(s, f);
     at text := risk_alert_internal._comparable_time(source.relation, alias, source.event_time, s);

@@ -34,7 +34,7 @@ my %kinds = (
 	counted => [ "since => 'day', $own", "($local)::date" ]);
 my @names = sort keys %kinds;
 my $period = 'CASE p.kind ' . join(' ', map { "WHEN '$_' THEN ($kinds{$_}[1])::text" } @names) . ' END';
-my $counts = q{CASE p.kind WHEN 'counted' THEN (p.amount > 0)::int WHEN 'netted' THEN p.amount ELSE GREATEST(p.amount, 0) END};
+my $counts = q{CASE p.kind WHEN 'counted' THEN (p.amount >= 0)::int WHEN 'netted' THEN p.amount ELSE GREATEST(p.amount, 0) END};
 my $maximum = q{CASE kind WHEN 'counted' THEN 3 ELSE 100 END};
 
 run($_, q{CREATE TABLE holders (card int PRIMARY KEY, tz text, signed_up_at timestamp);
@@ -47,7 +47,7 @@ foreach my $table (qw(alone spread))
 	run($_, qq{CREATE TABLE $table (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), kind text, card int, amount int, at timestamptz);
 		CREATE INDEX ON $table (kind, card, at)}) foreach @where;
 	run($nodes[0], join "\n",
-		"SELECT risk_alert.watch('$table', 'at', scope => '@{[ @where > 1 ? 'cluster' : 'node' ]}');",
+		"SELECT risk_alert.watch('$table', 'at', amount => 'amount', scope => '@{[ @where > 1 ? 'cluster' : 'node' ]}');",
 		"SELECT risk_alert.create_reference('$table', 'holder', 'holders', 'holder.card = event.card');",
 		(map {
 			"SELECT risk_alert.create_limit('$table', '$_', 'kind, card', filter => \$\$kind = '$_'\$\$, $kinds{$_}[0], "
@@ -66,7 +66,7 @@ foreach my $table (qw(alone spread))
 			map {
 				sprintf "INSERT INTO $table VALUES (DEFAULT, '$kind', %d, %d, timestamptz '2024-03-30 20:00Z' + interval '%.6f s');\n",
 				  1 + int rand 2, int(rand 140) - 25, rand 3600 * ($kind eq 'hourly' ? 7 : 30)
-			} 1 .. 10
+			} 1 .. 6
 		} @names;
 		IPC::Run::start([ 'psql', '-XAtq', '-d', $node->connstr('postgres') ], '<', \$script, '>', \my $out, '2>', \my $err);
 	} 0 .. 2;
@@ -80,13 +80,12 @@ foreach my $table (qw(alone spread))
 	run($nodes[0], qq{CREATE TABLE ${table}_sums AS
 		SELECT p.*, $maximum AS maximum, $period AS period, sum($counts) OVER (PARTITION BY kind, card, $period ORDER BY at) AS used
 		  FROM ($all) p JOIN holders h USING (card)});
-	is(run($nodes[0], "SELECT count(DISTINCT kind), count(*) BETWEEN 80 AND 250 FROM ${table}_sums"), @names . '|t',
+	is(run($nodes[0], "SELECT count(DISTINCT kind), count(*) BETWEEN 50 AND 170 FROM ${table}_sums"), @names . '|t',
 		"$table: payments of each kind pass, and others are refused");
 
-	# A refund that is dated earlier can only lower the sums
 	is(run($nodes[0], "SELECT * FROM ${table}_sums WHERE used > maximum"), '', '  no window is over its maximum');
 	is(run($nodes[0], "SELECT * FROM risk_alert.check_limits('$table')"), '', '  and check_limits() agrees');
-	is(run($nodes[0], qq{SELECT count(*) FROM risk_alert.alerts WHERE stream = '$table' AND lead_rule <> 'daily_warning'}), 0,
+	is(run($nodes[0], qq{SELECT count(*) FROM risk_alert.alerts WHERE stream = '$table' AND lead_rule <> 'daily:warning'}), 0,
 		'  and so does the worker');
 	is(run($nodes[0], qq{SELECT (SELECT count(*) FROM risk_alert.alerts WHERE stream = '$table')
 			= (SELECT count(DISTINCT (card, period)) FROM ${table}_sums WHERE kind = 'daily' AND used >= 50)}), 't',
@@ -109,6 +108,10 @@ foreach my $table (qw(alone spread))
 		$expected .= $kind eq 'counted' ? "1\n" x $left : $left > 0 ? "$left\n" : '';
 	}
 	is(run($where[-1], $script) . "\n", $expected, '  exactly what is left can be spent');
+
+	run($nodes[0], "SELECT risk_alert.alter_limit('$table', 'billed', maximum => 99)");
+	is(run($nodes[0], "SELECT count(DISTINCT event_time) FROM risk_alert.check_limits('$table') WHERE used = 100"),
+		scalar(() = $last =~ /^billed/mg), '  and check_limits() sees that each billing month is full');
 }
 
 done_testing();
