@@ -91,7 +91,9 @@ ra_period_start(PG_FUNCTION_ARGS)
 		!ra_time_value(&fs, PG_GETARG_DATUM(1), &time) || !has_period(time))
 		PG_RETURN_NULL();
 	time = period_start(&feature, time);
-	return fs.time_type == DATEOID ? DateADTGetDatum(time / USECS_PER_DAY) : TimestampGetDatum(time);
+	if (fs.time_type == DATEOID)
+		PG_RETURN_DATEADT((DateADT) (time / USECS_PER_DAY));
+	PG_RETURN_TIMESTAMP(time);
 }
 
 const char *

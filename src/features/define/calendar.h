@@ -24,8 +24,8 @@ extern void ra_calendar_load(RaFeature *feature, const char *since, const RaFeat
  * Give a feature the period of a call of risk_alert.calendar().  "attnos" stand for the call's zone
  * and anchor, as in RaColumns.
  */
-extern void ra_calendar_load_call(RaFeature *feature, const FuncExpr *call, const AttrNumber *attnos,
-								  RaFeatureSet *fs);
+extern void ra_calendar_load_call(RaFeature *feature, const FuncExpr *call,
+								  const AttrNumber *attnos, RaFeatureSet *fs);
 
 /*
  * Give a copy of a feature the zone and anchor of a row, so that its periods no longer depend on

@@ -21,7 +21,8 @@
 
 static bool changes_values(RaRuleSet *rs, const RaNewRow *new);
 static bool meets_rows(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, int l);
-static bool meets_event(const RaRuleSet *rs, const RaRow *row, int l, int64 from, int64 to, int64 time);
+static bool meets_event(const RaRuleSet *rs, const RaRow *row, int l, int64 from, int64 to,
+						int64 time);
 static bool is_active_limit(const RaRuleSet *rs, const RaFeature *feature);
 static bool is_in_window(const RaFeature *feature, const RaRow *row, int64 time, int64 end);
 

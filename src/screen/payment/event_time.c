@@ -286,9 +286,10 @@ read_row(const RaFeatureSet *fs, TupleTableSlot *slot)
 static Datum
 read_column(const RaFeatureSet *fs, TupleTableSlot *slot, int attno, bool *isnull)
 {
+	Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, attno - 1);
+
 	if (slot->tts_tableOid != fs->relid)
-		attno = SPI_fnumber(slot->tts_tupleDescriptor,
-							NameStr(TupleDescAttr(fs->row->tts_tupleDescriptor, attno - 1)->attname));
+		attno = SPI_fnumber(slot->tts_tupleDescriptor, NameStr(att->attname));
 	*isnull = true;
 	return attno > 0 ? slot_getattr(slot, attno, isnull) : 0;
 }
