@@ -59,8 +59,7 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor', 'sanctions_lists'],
     ['risk_alert_admin',
      'add_sanctions_file() load_sanctions() _load_sanctions() alter_sanctions() drop_sanctions() _drop_sanctions() compare_customers()
-      _scorable_name() create_sanctions_rules() _create_sanctions_rules() upgrade_sanctions_rules() _upgrade_sanctions_rules()
-      _event_columns() _holds_payments() _uncoded_countries() _named_lists() _sanctions_format()'],
+      _scorable_name() create_sanctions_rules() _create_sanctions_rules() upgrade_sanctions_rules() _upgrade_sanctions_rules()'],
     ['PUBLIC', 'birth_date_agrees() country_agrees() country_code() identifier_key() identifier_forms() '
                'part_of_hit() rescan_on_load() at_least() fixed_thresholds() iban_country() bic_country() name_grade() name_part() address_part() rare_words() identifiers_in() countries_in() '
                '_country_spellings() _country_code() _countries_in() '
