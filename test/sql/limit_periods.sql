@@ -176,6 +176,8 @@ INSERT INTO lp_once VALUES (24, 20, -50), (25, 20, 60), (26, 21, 1) RETURNING de
 UPDATE lp_once SET amount = 90 WHERE id = 23;
 SELECT drain();
 SELECT * FROM near;
+SELECT drop_rule('lp_once', 'yearly');
+SELECT drop_rule('lp_once', 'yearly:warning');
 SELECT drop_limit('lp_once', 'yearly');
 SELECT count(*) FROM rules WHERE stream = 'lp_once';
 
@@ -209,6 +211,22 @@ SELECT count(*) FROM check_limits('lp_days');
 SET client_min_messages = error;
 SELECT sum(fired) FROM backtest('lp_days', '2020-01-01');
 SELECT unwatch('lp_days');
+
+-- claim: with a life cycle, a draft counts and warns once it is released; a column named like a period stays a condition
+CREATE TABLE lp_life (id int PRIMARY KEY, card int, amount int, status text, payment bool, at timestamptz);
+CREATE INDEX ON lp_life (card, at);
+SELECT FROM watch('lp_life', 'at', name => 'lp_life'), create_reference('lp_life', 'holder', 'holders', 'holder.card = event.card');
+SELECT create_limit('lp_life', 'weekly', 'card', 'amount', maximum => 100, since => 'week', anchor => 'holder.signed_up_at', warn_at => 0.8),
+       create_limit('lp_life', 'in_a_row', 'card', 'amount', '1 day', 1000, since => 'payment');
+SELECT FROM set_lifecycle('lp_life', draft => $$status = 'draft'$$, void => $$status = 'void'$$);
+INSERT INTO lp_life VALUES (1, 11, 90, 'draft'), (2, 11, 20, 'draft');
+SELECT drain();
+SELECT count(*) FROM alerts WHERE stream = 'lp_life';
+SELECT passes('UPDATE lp_life SET status = ''open'' WHERE id = 1'), passes('UPDATE lp_life SET status = ''open'' WHERE id = 2');
+SELECT drain();
+SELECT lead_rule FROM alerts WHERE stream = 'lp_life';
+SELECT count(*), limit_left('lp_life', 'in_a_row', '{"card": 11}') FROM check_limits('lp_life');
+SELECT unwatch('lp_life');
 
 -- claim: refunds cannot exceed their payment
 CREATE TABLE lp_back (id int PRIMARY KEY, refund_of int, amount int, at timestamptz DEFAULT clock_timestamp());

@@ -175,7 +175,7 @@ CREATE VIEW risk_alert.features AS
            f.entity,
            f.lookup,
            risk_alert_internal._aggregate(f.function, f.value) AS aggregate,
-           CASE WHEN f.function <> 'first_seen' THEN f.within END AS within,
+           CASE WHEN f.function <> 'first_seen' AND (f.since LIKE 'ever in %') IS NOT TRUE THEN f.within END AS within,
            f.filter,
            f.include_current,
            f.result_type,

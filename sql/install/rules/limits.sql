@@ -49,9 +49,16 @@ AS $$
 DECLARE
     wrong record;
 BEGIN
-    DELETE FROM risk_alert.declaration d
-     WHERE (d.stream_id, d.member) = (of_stream, 'limits')
-       AND NOT EXISTS (SELECT FROM risk_alert.rule r WHERE (r.stream_id, r.name) = (of_stream, d.name));
+    FOR wrong IN DELETE FROM risk_alert.declaration d
+                  WHERE (d.stream_id, d.member) = (of_stream, 'limits')
+                    AND NOT EXISTS (SELECT FROM risk_alert.rule r WHERE (r.stream_id, r.name) = (of_stream, d.name))
+                 RETURNING d.name, d.arguments
+    LOOP
+        CONTINUE WHEN NOT wrong.arguments ? 'warn_at';
+        RAISE dependent_objects_still_exist USING
+            MESSAGE = format('limit "%s" has a second rule, for its warn_at', wrong.name),
+            HINT = (SELECT format('SELECT risk_alert.drop_limit(%L, %L)', s.name, wrong.name) FROM risk_alert.stream s WHERE s.stream_id = of_stream);
+    END LOOP;
     SELECT r.name, c.problem INTO wrong
       FROM risk_alert.rule r
       LEFT JOIN risk_alert.declaration d ON (d.stream_id, d.member, d.name) = (r.stream_id, 'limits', r.name),
