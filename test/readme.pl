@@ -64,11 +64,28 @@ foreach my $page (@pages)
 	  foreach grep { ($_->{not_run} // '') =~ /notifications/ } @blocks;
 	check_repeated($_, @blocks) foreach grep { ($_->{not_run} // '') eq 'not run: repeated below' } @blocks;
 	check_commands($_) foreach @commands;
+	check_round_trip($page) if !$released && grep { $_->{text} =~ /risk_alert\./ } sql_blocks(@blocks);
 	reset_server();
 }
 
 $node->stop;
 done_testing();
+
+# Each stream that the page has set up survives an export and an import on its bare table.  A stream that is the source of
+# another one cannot be ended for that.
+sub check_round_trip
+{
+	my ($page) = @_;
+	my ($status, $out, $err) = $node->psql(
+		'app', slurp_file('test/tap/fixtures/round_trip.sql') . <<'SQL');
+SET risk_alert.require_approval = off;
+SELECT p FROM (SELECT s.stream FROM risk_alert.streams s EXCEPT SELECT f.source FROM risk_alert.features f) s,
+              pg_temp.round_trip(s.stream) p WHERE p IS NOT NULL
+SQL
+
+	is($status ? $err : $out, '', "$page: an export reproduces its streams");
+	return;
+}
 
 # The blocks to send to psql.  Those that are to fail get "statement" and "fails_with".
 sub sql_blocks

@@ -9,6 +9,7 @@ import argparse
 import dataclasses
 import itertools
 import os
+import pathlib
 import random
 import signal
 import sys
@@ -28,6 +29,9 @@ DEADLOCK = '40P01'
 
 NOT_PAID = 'no forbidden row is paid'
 NOT_REFUSED = 'no honest row is refused'
+REPRODUCED = 'an export reproduces its stream on the bare table'
+
+ROUND_TRIP = pathlib.Path(__file__).parent.parent / 'tap/fixtures/round_trip.sql'
 
 SANCTIONS = f"""
 SELECT add_sanctions_file('targets.simple.csv',
@@ -112,6 +116,9 @@ class Setup:
             self.done.set()
             thread.join()
             self.traffic.close()
+        self.sql(ROUND_TRIP.read_text())
+        for (problem,) in self.sql(self.format("SELECT pg_temp.round_trip(stream) FROM streams WHERE stream = '{t}'")):
+            self.report.check(REPRODUCED, not problem, problem)
         self.call("SELECT unwatch('{t}', force => true)")
         self.sql.close()
 

@@ -1,0 +1,108 @@
+--
+-- A stream in one file: written by hand, exported, planned, and kept from undoing unseen changes.
+--
+\set SHOW_CONTEXT never
+\pset tuples_only on
+\pset format unaligned
+SET search_path = public, risk_alert;
+CREATE TABLE rf (id int PRIMARY KEY, card int, amount numeric, status text DEFAULT 'new', decision text, at timestamptz DEFAULT now());
+CREATE TABLE rf_cards (card int PRIMARY KEY, most numeric);
+INSERT INTO rf SELECT n, n % 2, 100 * n, 'sent', NULL, now() - interval '1 hour' + n * interval '1 minute' FROM generate_series(1, 6) n;
+SELECT $${
+    "event_time": "at", "amount": "amount", "paid": "status='sent'", "void": "status IN ('failed','lost')",
+    "screen": {"decision_column": "decision", "timeout": "20 seconds"},
+    "references": [{"name": "c", "table": "rf_cards", "match": "c.card=event.card"}],
+    "features": [{"name": "recent", "entity": "card", "aggregate": "sum(amount) FILTER (WHERE amount>1)", "within": "90 minutes"}],
+    "limits": [{"name": "daily", "entity": "card", "amount": "amount", "within": "1 day", "maximum": "coalesce(c.most,1000)"}],
+    "rules": [{"name": "large", "condition": "amount>450", "decision": "review"},
+              {"name": "listed", "condition": "in_list('rf_bad', card::text)", "status": "draft"}]}$$ AS file \gset
+
+-- A plan for a bare table changes nothing.  Row 5 is large, and row 6 brings its card to 1,200.
+SELECT action, description FROM plan_rules('rf', :'file');
+SELECT count(*) FROM streams WHERE stream = 'rf';
+
+-- The import sets up everything, a second one changes nothing, and the export is what was typed
+CREATE INDEX ON rf (card, at);
+SELECT create_list('rf_bad');
+SELECT import_rules('rf', :'file');
+SELECT import_rules('rf', :'file');
+SELECT export_rules('rf') AS exported \gset
+\echo :exported
+:exported
+SELECT action, description FROM plan_rules('rf', :'exported');
+INSERT INTO rf (id, card, amount) VALUES (7, 1, 200), (8, 2, 500), (9, 3, 10) RETURNING id, decision;
+
+-- The limit follows an edited life cycle
+SELECT import_rules('rf', replace(:'file', $$('failed','lost')$$, $$('failed')$$));
+INSERT INTO rf (id, card, amount, status) VALUES (10, 4, 400, 'lost'), (11, 4, 400, 'lost'), (12, 4, 400, 'lost') RETURNING id, decision;
+SELECT * FROM rule_set_diff('rf', 1, 2);
+
+-- A change by hand is not undone, unless the file has it too, or says so
+SELECT alter_limit('rf', 'daily', maximum => 300);
+SELECT alter_screen('rf', on_failure => 'closed') IS NOT NULL;
+SELECT * FROM rule_set_diff('rf', 2, 4);
+SELECT import_rules('rf', :'file');
+SELECT action, kind, name FROM plan_rules('rf', :'file');
+SELECT import_rules('rf', jsonb_set(jsonb_set(:'file', '{limits,0,maximum}', '300'), '{screen,on_failure}', '"closed"'));
+SELECT import_rules('rf', :'file');
+
+-- A hand-written file does not drop a limit, the life cycle or the screen by leaving them out; an edited export does
+SELECT import_rules('rf', :'file'::jsonb - 'limits');
+SELECT import_rules('rf', :'file'::jsonb - 'void');
+BEGIN;
+SELECT import_rules('rf', stream_rules('rf') - 'limits');
+SELECT count(*) FROM limits WHERE stream = 'rf';
+ROLLBACK;
+
+-- Two roles edit the same export, and one restores a version over the other's change
+CREATE ROLE regress_rf_ann IN ROLE risk_alert_admin;
+GRANT SELECT, TRIGGER ON rf, rf_cards TO regress_rf_ann;
+SELECT stream_rules('rf') AS base \gset
+SET ROLE regress_rf_ann;
+SELECT import_rules('rf', :'base'::jsonb || '{"deny_at": 90}');
+SELECT import_rules('rf', :'base'::jsonb || '{"deny_at": 95}');
+SELECT count(*) FROM plan_rules('rf', :'base'::jsonb);
+RESET ROLE;
+SELECT import_rules('rf', :'base'::jsonb || '{"review_at": 40}');
+SELECT restore_rule_set('rf', 6);
+SELECT restore_rule_set('rf', 6, seen => 7);
+SELECT restore_rule_set('rf', 6, seen => 8);
+
+-- An approved import keeps its spelling
+SET ROLE regress_rf_ann;
+SELECT propose_changes('rf', format('SELECT risk_alert.import_rules(%L, %L)', 'rf',
+                                    jsonb_set(stream_rules('rf'), '{limits,0,filter}', '"amount>5"'))) AS proposal \gset
+RESET ROLE;
+SELECT * FROM proposal_diff(:proposal) WHERE attribute <> 'owner';
+UPDATE risk_alert.proposal SET proposed_login = 'regress_rf_ann' WHERE proposal_id = :proposal;
+SELECT approve_changes(:proposal);
+SELECT stream_rules('rf') #>> '{limits,0,filter}';
+
+-- A rename reaches the arguments, and a constant that depends on the session is not exported as it was typed
+ALTER TABLE rf RENAME amount TO cents;
+SET timezone = 'Asia/Tokyo';
+SELECT create_rule('rf', 'early', $$at < '2020-01-01'$$);
+RESET timezone;
+SELECT stream_rules('rf') -> 'limits', stream_rules('rf') #>> '{rules,0,condition}';
+
+-- Files as people save them, and with their mistakes
+SELECT import_rules('rf', U&'\FEFF' || replace(export_rules('rf'), E'\n', E'\r\n')) = version FROM streams WHERE stream = 'rf';
+SELECT import_rules('rf', '{"limits": [], "rules": [], "limits": []}');
+SELECT import_rules('rf', '{}');
+SELECT import_rules('rf', '{"limits": [{"name": "x", "entity": "card", "within": "1 day", "maximun": 5}]}');
+SELECT import_rules('rf', '{"limits": [{"name": "x", "entity": "card", "within": "1 day", "maximum": "nothing"}]}');
+SELECT import_rules('rf_absent', '{"event_time": "at"}');
+
+-- A count leaves out refunds, and only a paid refund makes room
+CREATE TABLE rf_refunds (LIKE rf INCLUDING ALL);
+SELECT import_rules('rf_refunds', $${"event_time": "at", "amount": "cents", "paid": "status = 'sent'", "limits": [
+    {"name": "two", "entity": "card", "within": "1 day", "maximum": 2},
+    {"name": "net", "entity": "card", "amount": "cents", "within": "1 day", "maximum": 100, "refunds": true},
+    {"name": "gross", "entity": "card", "amount": "cents", "within": "1 day", "maximum": 100, "filter": "cents <> 0"}]}$$);
+INSERT INTO rf_refunds (id, card, cents, status) VALUES (1, 1, 60, 'sent'), (2, 1, -10, 'sent'), (3, 1, 20, 'sent'), (4, 1, -30, 'new');
+SELECT name, limit_left(stream, name, '{"card": 1}') FROM limits WHERE stream = 'rf_refunds' ORDER BY 1;
+
+SELECT unwatch('rf', force => true), unwatch('rf_refunds', force => true), drop_list('rf_bad');
+DELETE FROM risk_alert.proposal WHERE stream = 'rf';
+DROP TABLE rf, rf_cards, rf_refunds;
+DROP ROLE regress_rf_ann;
