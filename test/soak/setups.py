@@ -118,7 +118,8 @@ class Setup:
             self.traffic.close()
         self.sql(ROUND_TRIP.read_text())
         for (problem,) in self.sql(self.format("SELECT pg_temp.round_trip(stream) FROM streams WHERE stream = '{t}'")):
-            self.report.check(REPRODUCED, not problem, problem)
+            if problem:
+                self.report.fail(REPRODUCED, problem[:20], problem)
         self.call("SELECT unwatch('{t}', force => true)")
         self.sql.close()
 
@@ -297,7 +298,8 @@ def main() -> int:
     parser.add_argument('--setups', type=int, default=12, help='how many tables are set up (default: 12)')
     options = parser.parse_args()
     report = Report()
-    report.failures = {promise: {} for promise in (NOT_PAID, NOT_REFUSED, Promise.DECISION.value, Promise.NO_ERROR.value)}
+    report.failures = {promise: {} for promise in (NOT_PAID, NOT_REFUSED, REPRODUCED, Promise.DECISION.value,
+                                                   Promise.NO_ERROR.value)}
     server = Server(['search_path=public,risk_alert'])
     print(f'# seed {options.seed}')
     try:

@@ -63,7 +63,7 @@ CREATE TABLE at_before AS TABLE at_rules;
 SELECT export_rules('at_pay') AS exported, version FROM streams WHERE stream = 'at_pay' \gset
 SELECT drop_rule('at_pay', 'card'), alter_rule('at_pay', 'login', entity => 'shop', reason => 'x');
 SELECT rule, fired FROM backtest('at_pay', version => :version) WHERE rule IS NOT NULL ORDER BY 1;
-:exported
+SELECT risk_alert.import_rules('at_pay', :'exported', overwrite => true);
 TABLE at_before EXCEPT TABLE at_rules;
 
 -- claim: an expression that fails changes no decision and loses no alert, in the worker and in a screen

@@ -54,7 +54,7 @@ SELECT version - :before AS versions FROM risk_alert.streams WHERE stream = 'ar_
 SELECT * FROM risk_alert.rule_set_diff('ar_pay', :before, :before + 3);
 
 -- an import and an earlier version change it too
-:exported
+SELECT risk_alert.import_rules('ar_pay', :'exported', overwrite => true);
 TABLE ar_references;
 SELECT risk_alert.restore_rule_set('ar_pay', :before) - :before;
 TABLE ar_references;

@@ -26,7 +26,7 @@ SELECT risk_alert.alter_feature('ap_pay', 'n', within => '2 hours');
 SELECT risk_alert.alter_stream('ap_pay', deny_at => 99);
 SELECT risk_alert.drop_rule('ap_pay', 'many');
 SELECT risk_alert.unwatch('ap_pay');
-SELECT risk_alert.restore_rule_set('ap_pay', 2);
+SELECT risk_alert.restore_rule_set('ap_pay', 2, overwrite => true);
 BEGIN;
 SET CONSTRAINTS ALL IMMEDIATE;
 SELECT risk_alert.alter_rule('ap_pay', 'many', points => 10);

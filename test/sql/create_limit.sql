@@ -112,8 +112,8 @@ UPDATE cl_mark SET void = true WHERE id = 1;
 UPDATE cl_mark SET decision = 'approve' WHERE id = 2;
 SELECT limit_left('cl_mark', 'daily', '{"card": 1}'), count(*) FROM check_limits('cl_mark');
 
--- claim: a filter can let refunds make room
-SELECT alter_limit('cl_mark', 'daily', filter => 'void IS NOT TRUE AND amount <> 0');
+-- claim: refunds can make room
+SELECT alter_limit('cl_mark', 'daily', filter => 'void IS NOT TRUE', refunds => true);
 INSERT INTO cl_mark VALUES (7, 1, -300), (8, 1, 300), (9, 1, 1) RETURNING id, decision;
 
 -- claim: a comparison of only a part of the amount does not, and denied rows stay denied under a new screen

@@ -30,7 +30,7 @@ SELECT value, expected FROM risk_alert.check_feature('fd', 'ids', all_compared =
 SELECT risk_alert.export_rules('fd') AS exported, version FROM risk_alert.streams WHERE stream = 'fd' \gset
 SELECT risk_alert.alter_feature('fd', 'ids', delay => '0');
 SELECT features FROM generate_series(:version, :version + 1) v, risk_alert.backtest_events('fd', '2026-01-09Z', version => v);
-:exported
+SELECT risk_alert.import_rules('fd', :'exported', overwrite => true);
 SELECT feature, delay FROM risk_alert.features WHERE stream = 'fd' ORDER BY 1;
 
 -- claim: what can't be is refused

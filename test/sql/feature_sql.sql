@@ -73,7 +73,7 @@ SELECT aggregate, within, since FROM risk_alert.features WHERE stream = 'fs_pay'
 SELECT risk_alert.export_rules('fs_pay') AS rules \gset
 SELECT risk_alert.alter_feature('fs_pay', 'today', since => '');
 SELECT aggregate, within, since FROM risk_alert.features WHERE stream = 'fs_pay' AND feature = 'today';
-:rules;
+SELECT risk_alert.import_rules('fs_pay', :'rules', overwrite => true);
 SELECT feature, aggregate, within, since FROM risk_alert.features WHERE stream = 'fs_pay' AND since IS NOT NULL ORDER BY feature;
 
 -- refused: what is not there, or not in the table

@@ -23,7 +23,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         model: inputs; model_file: content names; proposal: change base definition screens;
         dropped_screen: screens decision; stream_option: label amount_sql parties party_kinds draft paid void forced;
         rule: condition former_condition reason entity_sql;
-        rule_set: definition; audit_entry: kind object action detail'),
+        rule_set: definition screens; declaration: arguments context; spelling: typed;
+        audit_entry: kind object action detail'),
     ('exempt: published sanctions lists', 'sanctioned_names: list entry name main_name kind rare_words birth_dates countries
         programmes identifiers identifier_keys; sanctions_cause: entry name; sanctions_list: list last_entries;
         sanctions_comparison: definition failure triggers'),
@@ -38,7 +39,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         case_file: stream; case_alert: node; case_change: detail; case_subject: name; party_action: action stream subject;
         erasure: stream; list: name; list_epoch: name; list_past: list added_by removed_by;
         proposal: stream; refused_event: stream rules role; renamed_column: stream; rule: name;
-        rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name;
+        rule_hour: stream rule; rule_set: stream digest imported; declaration: member name; spelling: digest;
+        snooze: stream rules; stream: name;
         renamed_member: object former_name latest_name; accepted_cause: object; known_table: names screen keys;
         lapse: object; api_key: name; clearance: stream reference; publication_fault: omitted;
         followed: labels gone_labels; source_table: former_names shape'),

@@ -76,6 +76,8 @@ TABLE hp_payouts;
 
 -- claim: an older file or version keeps the life cycle, and its limit stops counting void rows too
 SELECT hp_try(:'old_file');
+SELECT hp_try(format('SELECT import_rules(%L, %L, true)', 'hp',
+                     substring(:'old_file', '{.*}')::jsonb - '{event_time,screen}'::text[] || '{"features": [], "rules": []}'));
 SELECT * FROM hp_streams;
 TABLE hp_payouts;
 SELECT FROM restore_rule_set('hp', :old_version);

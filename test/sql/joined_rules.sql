@@ -101,14 +101,14 @@ SELECT version = :version FROM risk_alert.streams WHERE stream = 'jpay';
 SELECT risk_alert.import_rules('jpay', '{"features": [], "rules": []}') > 0;
 SELECT count(*) FROM pg_trigger WHERE tgrelid = 'rates'::regclass;
 \o /dev/null
-:exported
+SELECT risk_alert.import_rules('jpay', :'exported', overwrite => true);
 \o
 SELECT risk_alert.export_rules('jpay') = :'exported';
 
 -- claim: an import can change a reference that is in use, and the earlier version comes back
 SELECT replace(:'exported', 'fx.currency = event.currency', 'fx.currency <> event.currency') AS edited \gset
 \o /dev/null
-:edited
+SELECT risk_alert.import_rules('jpay', :'edited', overwrite => true);
 \o
 SELECT kind, name, attribute, new FROM risk_alert.streams, risk_alert.rule_set_diff(stream, :version, version)
  WHERE stream = 'jpay';

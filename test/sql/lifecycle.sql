@@ -157,7 +157,7 @@ SELECT count(risk_alert.deny_event('pay', event_key)) > 0 FROM risk_alert.review
 SELECT risk_alert.alter_stream('pay', parties => '{}', reads_decision => true), risk_alert.set_lifecycle('pay');
 SELECT num_nonnulls(parties, draft, paid, void, forced) FROM risk_alert.streams WHERE stream = 'pay';
 \o /dev/null
-:rules
+SELECT risk_alert.import_rules('pay', :'rules', overwrite => true);
 \o
 SELECT parties, paid, change(4, $$state = 'paid'$$) FROM risk_alert.streams WHERE stream = 'pay';
 ALTER TABLE pay DROP origin;

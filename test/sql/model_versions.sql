@@ -70,7 +70,7 @@ SELECT risk_alert.restore_rule_set('mv', :before);
 SELECT fired FROM risk_alert.backtest('mv', version => :before);
 SELECT risk_alert.drop_model('mv', 'm');
 SELECT (SELECT count(*) FROM risk_alert.model_file) AS files, count(*) AS rules FROM risk_alert.rules WHERE stream = 'mv';
-:exported
+SELECT risk_alert.import_rules('mv', :'exported', overwrite => true);
 TABLE mv_now;
 
 -- claim: a challenger needs no approval; an active version does, and so do its features
@@ -104,7 +104,7 @@ TABLE mv_now;
 SELECT risk_alert.drop_model('mv', 'm');
 SELECT risk_alert.load_model('mv', 'm', replace(:'by_y', '0', '5'));
 SELECT risk_alert.create_rule('mv', 'm', 'm > 0.9 OR x > 100');
-:exported
+SELECT risk_alert.import_rules('mv', :'exported', overwrite => true);
 ALTER TABLE mv RENAME y TO z;
 SELECT version, status, inputs FROM risk_alert.models ORDER BY 1;
 

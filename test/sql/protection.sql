@@ -445,7 +445,7 @@ SELECT risk_alert.export_rules('pr') AS script \gset
 SELECT FROM risk_alert.drop_rule('pr', 'over_limit'), risk_alert.drop_feature('pr', 'logins');
 SELECT remedy FROM risk_alert.protection WHERE stream = 'pr_login' \gexec
 \o /dev/null
-:script
+SELECT risk_alert.import_rules('pr', :'script', overwrite => true);
 \o
 INSERT INTO pr_login (card) VALUES (1);
 :show

@@ -173,7 +173,7 @@ ROLLBACK PREPARED 'brake';
 SELECT risk_alert.drop_screen('rpay');
 SELECT risk_alert.drain();
 DROP VIEW wrong;
-SELECT risk_alert.import_rules('rpay', '{"features": [], "rules": []}') > 0;
+SELECT risk_alert.import_rules('rpay', '{"features": [], "rules": []}', overwrite => true) > 0;
 TRUNCATE pay RESTART IDENTITY;
 
 -- claim: without a primary key, windows follow the order of the rows in the table
@@ -220,7 +220,7 @@ SELECT pg_current_xact_id() IS NOT NULL;
 SELECT sum(risk_alert.risk_score('rpay', jsonb_build_object('id', i, 'account', 1))) FROM generate_series(1, 200) i;
 UPDATE blocked SET bad = true;
 SELECT risk_alert.risk_score('rpay', '{"account": 1}');
-SELECT risk_alert.import_rules('rpay', '{"features": [], "rules": []}') > 0;
+SELECT risk_alert.import_rules('rpay', '{"features": [], "rules": []}', overwrite => true) > 0;
 
 -- claim: counting all rows of a source takes a privilege on its table
 CREATE TABLE login (id int PRIMARY KEY, code char(5), at timestamptz);

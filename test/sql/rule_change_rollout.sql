@@ -170,13 +170,13 @@ SELECT risk_alert.alter_rule('rc', 'large', condition => former_condition, point
 RESET ROLE;
 SELECT attribute, old IS NOT NULL, new IS NOT NULL FROM risk_alert.rule_set_diff('rc', :halfway, :halfway + 1);
 SET ROLE rc_bob;
-SELECT risk_alert.restore_rule_set('rc', :halfway) - :halfway;
+SELECT risk_alert.restore_rule_set('rc', :halfway, overwrite => true) - :halfway;
 RESET ROLE;
 TABLE owners;
 SET ROLE rc_bob;
 SELECT risk_alert.alter_rule('rc', 'large', rollout => 100);
 \o /dev/null
-:exported
+SELECT risk_alert.import_rules('rc', :'exported', overwrite => true);
 \o
 RESET ROLE;
 TABLE state;

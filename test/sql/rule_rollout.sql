@@ -70,7 +70,7 @@ SELECT version AS v FROM risk_alert.streams WHERE stream = 'ro' \gset
 SELECT risk_alert.export_rules('ro') AS text \gset
 SELECT risk_alert.alter_rule('ro', 'tried', rollout => 100);
 SELECT * FROM risk_alert.rule_set_diff('ro', :v, :v + 1);
-:text
+SELECT risk_alert.import_rules('ro', :'text', overwrite => true);
 SELECT rollout FROM risk_alert.rules WHERE stream = 'ro';
 SELECT risk_alert.alter_rule('ro', 'tried', rollout => 20);
 SELECT definition AS published FROM risk_alert.rule_set_history WHERE stream = 'ro' ORDER BY made_at DESC LIMIT 1 \gset

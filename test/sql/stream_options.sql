@@ -178,7 +178,7 @@ SELECT risk_alert.restore_rule_set('so', :full_version) - :full_version;
 SELECT count(*) FROM risk_alert.rule_set_diff('so', :full_version, :full_version + 2);
 SELECT risk_alert.restore_rule_set('so', :full_version + 1) - :full_version;
 \o /dev/null
-:exported
+SELECT risk_alert.import_rules('so', :'exported', overwrite => true);
 :exported
 \o
 SELECT version - :full_version, (SELECT count(*) FROM risk_alert.rule_set_diff('so', :full_version, version))

@@ -41,7 +41,7 @@ DECLARE
       set_deadline() set_breaker() _set_breaker() set_audit_sample() _set_audit_sample()
       create_list() drop_list() _create_list() _drop_list() grant_list() revoke_list() _grant_list()
       plan_rules() _plan_rules() _try_import() _describe_changes() _describe_decisions() _compare_decisions() _lacking()
-      _document_objects() _file_attributes() _file_defaults() _parse_document() _exported_json() _check_document() _table_named()
+      _document_objects() _file_attributes() _file_defaults() _plain_reason() _parse_document() _exported_json() _check_document() _table_named()
       import_rules() _import_document() _import_rules() restore_rule_set() _restore_rule_set()
       _check_proposed_statements() _begin_trial() _end_trial() _propose_changes()
       approve_changes() _approve_changes() list_entries=arwd'],

@@ -23,11 +23,12 @@ DECLARE
                       "valid_from": "string"},
         "feature": {"name": "STRING", "entity": "STRING", "lookup": "string", "aggregate": "STRING", "within": "STRING",
                     "filter": "string", "include_current": "boolean", "counts": "string", "since": "string",
-                    "delay": "string", "source": "string", "last": "number", "unless": "string"},
+                    "delay": "string", "source": "string", "last": "number", "counts_denied": "boolean", "unless": "string"},
         "rule": {"name": "STRING", "condition": "STRING", "points": "number", "severity": "string", "reason": "string",
                  "status": "string", "breaker": "number", "rollout": "number", "decision": "string",
                  "priority": "number", "wait": "string", "entity": "string", "former_condition": "string",
-                 "former_points": "number", "alert_on_refusal": "boolean", "approvals": "number",
+                 "former_points": "number", "approvals": "number",
+                 "alert_on_refusal": "boolean", "approvals": "number",
                  "description": "string", "source": "string"}}';
     most CONSTANT jsonb := '{"column": 1600, "reference": 32, "feature": 1000, "rule": 10000}';
     pack jsonb;
@@ -38,8 +39,8 @@ BEGIN
     PERFORM risk_alert_internal._check_attributes('pack', pack,
         (risk_alert_internal._file_attributes() -> 'stream')::jsonb || '{"description": "string", "prefix": "string", "columns": "array"}');
     pack := '{"features": [], "rules": []}' || jsonb_strip_nulls(pack - 'files');
-    IF pack ?| '{limits,sanctions}' OR NOT pack @? '$.rules[*]' THEN
-        RAISE invalid_parameter_value USING MESSAGE = 'a pack must have rules, and no limits or sanctions checks',
+    IF pack ?| '{limits,sanctions}' THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'a pack cannot have limits or sanctions checks',
             HINT = 'Remove them from the file, or apply it with risk_alert.import_rules().';
     END IF;
     FOREACH kind IN ARRAY '{column,reference,feature,rule}'::text[] LOOP

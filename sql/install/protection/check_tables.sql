@@ -81,7 +81,7 @@ CREATE FUNCTION risk_alert_internal._release_source(s risk_alert.stream) RETURNS
 AS $$
     SELECT format('SELECT risk_alert.export_rules(stream) FROM risk_alert.features WHERE source = %L GROUP BY stream '
                   '-- keep this script, drop the features with this source and their rules, apply the remedy that is shown '
-                  'then, and run the script', s.name)
+                  'then, and run the script with overwrite => true', s.name)
      WHERE EXISTS (SELECT FROM risk_alert.feature f WHERE f.source_id = s.stream_id)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._release_source(risk_alert.stream) IS

@@ -93,28 +93,35 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._parse_document(text) IS 'internal: the document in the text of a file';
 
 -- Checks the form of a document.  _with_sanctions() checks the sanctions checks.
-CREATE FUNCTION risk_alert_internal._check_document(rules jsonb) RETURNS void
+CREATE FUNCTION risk_alert_internal._check_document(stream_name text, rules jsonb) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     attributes CONSTANT jsonb := risk_alert_internal._file_attributes();
     x record;
+    detail text;
+    hint text;
 BEGIN
     PERFORM risk_alert_internal._check_attributes('rule set', rules, attributes -> 'stream');
     rules := jsonb_strip_nulls(rules);
-    IF NOT rules ?| '{event_time,features,limits,sanctions,rules}' THEN
-        RAISE invalid_parameter_value USING MESSAGE = 'rule set needs attribute "rules"',
-            HINT = 'To drop all rules, features and limits, write "rules": [].';
+    IF NOT rules ? 'event_time' AND NOT rules ?& '{features,rules}' THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'rule set needs attribute "event_time", or both "features" and "rules"',
+            DETAIL = 'An import drops the objects that the rule set lacks.', HINT = 'Begin with the result of risk_alert.stream_rules().';
     END IF;
     PERFORM risk_alert_internal._check_attributes('screen', rules -> 'screen', attributes -> 'screen') WHERE rules ? 'screen';
     PERFORM risk_alert_internal._check_length('rescore', rules ->> 'rescore');
     PERFORM risk_alert_internal._check_audit_share((rules ->> 'audit_share')::float8);
     FOR x IN SELECT k.kind, o FROM unnest('{reference,feature,limit,model,rule}'::text[]) k (kind), jsonb_array_elements(rules -> (k.kind || 's')) o LOOP
         PERFORM risk_alert_internal._check_attributes(x.kind, x.o, attributes -> (x.kind || 's'));
-        PERFORM risk_alert_internal._check_new_name(x.kind, CASE x.kind WHEN 'reference' THEN quote_ident(x.o ->> 'name') ELSE x.o ->> 'name' END);
-        PERFORM risk_alert_internal._check_length(replace(a.key, 'former_', ''), a.value) FROM jsonb_each_text(x.o) a;
-        PERFORM risk_alert_internal._check_breaker((x.o ->> 'breaker')::float8);
+        BEGIN
+            PERFORM risk_alert_internal._check_new_name(x.kind, CASE x.kind WHEN 'reference' THEN quote_ident(x.o ->> 'name') ELSE x.o ->> 'name' END);
+            PERFORM risk_alert_internal._check_length(replace(a.key, 'former_', ''), a.value) FROM jsonb_each_text(x.o) a;
+            PERFORM risk_alert_internal._check_breaker((x.o ->> 'breaker')::float8);
+        EXCEPTION WHEN data_exception OR syntax_error_or_access_rule_violation OR program_limit_exceeded THEN
+            GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
+            PERFORM risk_alert_internal._refuse(stream_name, format('%s "%s"', x.kind, btrim(x.o ->> 'name', '"')), SQLSTATE, SQLERRM, detail, hint);
+        END;
     END LOOP;
     PERFORM risk_alert_internal._check_names('rule', ARRAY(SELECT o ->> 'name' FROM unnest('{limits,rules}'::text[]) m,
                                                                                     jsonb_array_elements(rules -> m) o), 10000);
@@ -123,7 +130,7 @@ BEGIN
        FROM unnest('{version,status}'::text[]) attribute;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._check_document(jsonb) IS 'internal: refuses a document with wrong attributes, names or lengths';
+COMMENT ON FUNCTION risk_alert_internal._check_document(text, jsonb) IS 'internal: refuses a document with wrong attributes, names or lengths';
 
 -- Replaces the settings and objects that a file has just as an export would with those of the canonical document "present".
 -- They are then not checked again, which is quicker, and needs none of their owners' privileges.
@@ -344,7 +351,7 @@ DECLARE
     hint text;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,rules', stream_name, rules::text);
-    PERFORM risk_alert_internal._check_document(rules);
+    PERFORM risk_alert_internal._check_document(stream_name, rules);
     IF rules ->> 'event_time' IS NOT NULL AND NOT EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = stream_name) THEN
         relation := risk_alert_internal._table_named(table_name, path);
         IF relation IS NULL THEN

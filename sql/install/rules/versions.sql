@@ -137,7 +137,9 @@ BEGIN
     before := risk_alert_internal._whole_definition(s);
     binding := risk_alert_internal._binding_rules(s.stream_id);
     wanted := risk_alert_internal._version(stream_name, of_version);
-    wanted := jsonb_strip_nulls(jsonb_build_object('screen', COALESCE(wanted -> 'screen', before -> 'screen')))
+
+    -- keep the present screen if the version has none, or only the one that a stream gets by itself
+    wanted := jsonb_strip_nulls(jsonb_build_object('screen', COALESCE(NULLIF(wanted -> 'screen', '{}'), before -> 'screen', wanted -> 'screen')))
               || COALESCE((SELECT risk_alert_internal._translate_version(v) FROM risk_alert.rule_set v
                             WHERE v.stream_id = s.stream_id AND v.version = of_version), wanted);
 
