@@ -116,8 +116,8 @@ SELECT limit_left('cl_mark', 'daily', '{"card": 1}'), count(*) FROM check_limits
 SELECT alter_limit('cl_mark', 'daily', filter => 'void IS NOT TRUE', refunds => true);
 INSERT INTO cl_mark VALUES (7, 1, -300), (8, 1, 300), (9, 1, 1) RETURNING id, decision;
 
--- claim: a comparison of only a part of the amount does not, and denied rows stay denied under a new screen
-SELECT alter_limit('cl_mark', 'daily', amount => 'amount * shop', filter => 'shop > 0');
+-- claim: a filter does not let them, and denied rows stay denied under a new screen
+SELECT alter_limit('cl_mark', 'daily', amount => 'amount * shop', filter => 'amount * shop <> 0', refunds => false);
 INSERT INTO cl_mark VALUES (10, 2, -5000, 1), (11, 2, 5900, 1) RETURNING id, decision;
 SELECT alter_screen('cl_mark', decision_column => '', on_deny => 'error') IS NOT NULL;
 INSERT INTO cl_mark VALUES (12, 2, 1, 1);

@@ -256,7 +256,7 @@ SELECT condition, reason, entity FROM risk_alert.rules WHERE stream = 'target' A
 SELECT rule, missing FROM risk_alert.install_pack('target', 'transfers', prefix => 'usd_',
     columns => '{"payer": "a", "payee": "b", "amount": "total * fx.usd"}') WHERE missing::text ~ 'amount';
 
--- claim: an export has the event time under its column's name, to be mapped like any other
+-- claim: an export names its event time, which needs no mapping, but may have one
 SELECT risk_alert.create_rule('pay', 'at_night', 'extract(hour FROM made) < 5');
 SELECT missing FROM risk_alert.install_pack('target', risk_alert.export_rules('pay'), '{}', '0') WHERE rule = 'at_night';
 SELECT added FROM risk_alert.install_pack('target', risk_alert.export_rules('pay'), '{"made": "at"}', '0')

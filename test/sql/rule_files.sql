@@ -89,8 +89,8 @@ SELECT stream_rules('rf') -> 'limits', stream_rules('rf') #>> '{rules,0,conditio
 SELECT import_rules('rf', U&'\FEFF' || replace(export_rules('rf'), E'\n', E'\r\n')) = version FROM streams WHERE stream = 'rf';
 SELECT import_rules('rf', '{"limits": [], "rules": [], "limits": []}');
 SELECT import_rules('rf', '{}');
-SELECT import_rules('rf', '{"limits": [{"name": "x", "entity": "card", "within": "1 day", "maximun": 5}]}');
-SELECT import_rules('rf', '{"limits": [{"name": "x", "entity": "card", "within": "1 day", "maximum": "nothing"}]}');
+SELECT import_rules('rf', '{"event_time": "at", "limits": [{"name": "x", "entity": "card", "within": "1 day", "maximun": 5}]}');
+SELECT import_rules('rf', jsonb_set(stream_rules('rf'), '{limits,0,maximum}', '"nothing"'));
 SELECT import_rules('rf_absent', '{"event_time": "at"}');
 
 -- A count leaves out refunds, and only a paid refund makes room

@@ -93,7 +93,7 @@ SET ROLE regress_rs;
 RESET ROLE;
 GRANT SELECT ON rs TO regress_rs;
 SET ROLE regress_rs;
-:text
+SELECT risk_alert.import_rules('rs', :'text', overwrite => true);
 SELECT rule, owner = current_user AS his FROM risk_alert.rules WHERE stream = 'rs' ORDER BY rule COLLATE "C";
 SELECT feature, owner = current_user AS his FROM risk_alert.features WHERE stream = 'rs' ORDER BY feature;
 RESET ROLE;

@@ -136,7 +136,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._lock_stream(text) IS
     'internal: the stream of that name, locked against changes by others';
 
--- Applies a whole rule set that was written at another time or place, with its screen, and completes the stream.
+-- Applies a whole rule set that was written at another time or place, with its screen, and completes the stream.  A screen
+-- without options stays if the rule set has none, since the stream may have got it by itself.
 CREATE FUNCTION risk_alert_internal._put_rule_set(s risk_alert.stream, wanted jsonb, caller regrole, path text DEFAULT 'pg_catalog, pg_temp')
     RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -146,7 +147,8 @@ AS $$
 DECLARE
     present CONSTANT jsonb := risk_alert_internal._screen_document(risk_alert_internal._screen_list(s));
     screen CONSTANT jsonb := wanted -> 'screen';
-    is_new_screen bool := screen IS DISTINCT FROM present AND NOT risk_alert_internal._is_citus_copy(s.relation);
+    is_new_screen bool := screen IS DISTINCT FROM present AND (screen IS NOT NULL OR present <> '{}')
+                          AND NOT risk_alert_internal._is_citus_copy(s.relation);
 BEGIN
     IF is_new_screen AND (screen ? 'trigger' OR present ? 'trigger') THEN
         IF (screen ? 'trigger' AND present IS NOT NULL) IS NOT TRUE THEN
@@ -161,14 +163,14 @@ BEGIN
             'arguments', risk_alert_internal._screen_arguments(s, screen - 'entities')))) || jsonb_strip_nulls(jsonb_build_object('entities', screen -> 'entities'));
     END IF;
 
-    -- The screen that a stream gets by itself is dropped only if it is not needed.  Any other change takes its lock first.
-    IF is_new_screen AND (screen IS NOT NULL OR present <> '{}') THEN
+    -- take the strongest lock first, or this could deadlock with payments
+    IF is_new_screen THEN
         PERFORM risk_alert_internal._check_access(s.relation, caller, true);
         EXECUTE format('LOCK TABLE %s IN %s MODE', risk_alert_internal._qualified(s.relation),
                        CASE WHEN present IS NULL THEN 'SHARE ROW EXCLUSIVE' ELSE 'ACCESS EXCLUSIVE' END);
     END IF;
     PERFORM risk_alert_internal._put_definition(s.name, wanted, caller, path);
-    IF is_new_screen AND (screen IS NOT NULL OR present <> '{}' OR (risk_alert_internal._need_of_screen(s)).need IS NULL) THEN
+    IF is_new_screen THEN
         PERFORM risk_alert_internal._check_decision_column(s, NULLIF(screen ->> 'decision_column', present ->> 'decision_column'))
           WHERE present IS NULL OR risk_alert_internal._citus_kind(s.relation) IS NULL;
         PERFORM risk_alert_internal._remove_screen(s, caller) WHERE present IS NOT NULL;
