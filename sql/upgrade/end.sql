@@ -29,6 +29,9 @@ DROP FUNCTION risk_alert_upgrade.retire_view, risk_alert_upgrade.retire, risk_al
               risk_alert_upgrade.removal, risk_alert_upgrade.copy_privileges, risk_alert_upgrade.result_columns;
 DROP SCHEMA risk_alert_upgrade;
 
+-- The functions of 0.6 that took this type are gone by now
+DROP TYPE IF EXISTS risk_alert_internal._checked_field;
+
 -- See begin.sql
 SELECT set_config('role', current_setting('risk_alert_upgrade.role'), true) IS NULL AS failed
  WHERE current_setting('role') <> current_setting('risk_alert_upgrade.role');

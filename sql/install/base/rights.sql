@@ -116,7 +116,6 @@ DECLARE
     -- erase what is stored of somebody, which also takes SELECT on the table
     ['risk_alert_admin', 'forget() _forget() _forget_rows() _referenced_column() _forget_elsewhere() _stored_text()'],
     ['risk_alert_admin risk_alert_analyst', '_check_snapshot()'],
-    ['risk_alert_admin', '_lists_used() _list_arguments()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'erasures'],
 
     -- look at alerts in other ways

@@ -49,7 +49,7 @@ COMMENT ON FUNCTION risk_alert_internal._needs_two(risk_alert.stream, risk_alert
 
 -- Records the first approval of review "seen", and leaves the payment and its alert to other analysts.  Returns false if
 -- this approval is the second, or the payment has changed or been decided meanwhile, which _end_review() reports.
-CREATE FUNCTION risk_alert_internal._approve_first(s risk_alert.stream, seen risk_alert.review, analyst name, remark text) RETURNS bool
+CREATE FUNCTION risk_alert_internal._approve_first(s risk_alert.stream, seen risk_alert.review, analyst text, remark text) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -86,5 +86,5 @@ BEGIN
     RETURN true;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._approve_first(risk_alert.stream, risk_alert.review, name, text) IS
+COMMENT ON FUNCTION risk_alert_internal._approve_first(risk_alert.stream, risk_alert.review, text, text) IS
     'internal: records an approval if it is the first of two; refuses a second one by the same person';

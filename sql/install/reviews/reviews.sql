@@ -533,7 +533,7 @@ BEGIN
     ELSIF r.state = 'waiting' THEN
         seen := r.revision;
         IF wanted = 'approve' AND analyst IS NOT NULL AND risk_alert_internal._needs_two(s, r) THEN
-            IF risk_alert_internal._approve_first(s, r, analyst::name, remark) THEN
+            IF risk_alert_internal._approve_first(s, r, analyst, remark) THEN
                 RETURN true;
             END IF;
         END IF;

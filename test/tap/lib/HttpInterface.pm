@@ -23,7 +23,7 @@ my $json = JSON::PP->new->canonical->allow_nonref;
 
 # The keywords of a schema that may change in some way.  Any other must stay as it is.
 my %may_change = map { $_ => 1 }
-  qw(description type enum required properties items additionalProperties minimum maximum maxItems);
+  qw(description type enum required properties items oneOf additionalProperties minimum maximum maxItems);
 
 # The operations of a description, by method and path
 sub operations
@@ -117,6 +117,7 @@ sub _compare_schema
 	my @changed = grep { !$may_change{$_} && $json->encode($old->{$_}) ne $json->encode($new->{$_}) } uniq(keys %$old, keys %$new);
 
 	push @changed, grep { $wide->{$_} && (!$narrow->{$_} || _difference($narrow->{$_}, $wide->{$_})) } qw(type enum);
+	push @changed, 'oneOf' if @{ $old->{oneOf} // [] } != @{ $new->{oneOf} // [] };
 	push @changed, 'required' if _difference($wide->{required}, $narrow->{required});
 	push @changed, 'additionalProperties'
 	  if $direction eq 'request' && ($old->{additionalProperties} // 1) && !($new->{additionalProperties} // 1);
@@ -128,6 +129,7 @@ sub _compare_schema
 	return (
 		(map { _compare_values($_, $old->{$_}, $new->{$_}) } sort @changed),
 		_compare_members('field ', $old->{properties}, $new->{properties}, sub { _compare_schema($direction, @_) }),
+		(map { _compare_schema($direction, $old->{oneOf}[$_], $new->{oneOf}[$_] // {}) } 0 .. $#{ $old->{oneOf} // [] }),
 		($old->{items} ? map { "items: $_" } _compare_schema($direction, $old->{items}, $new->{items} // {}) : ()));
 }
 

@@ -44,17 +44,17 @@ is(join("\n", @unknown), '', 'whatever a page calls risk_alert.something exists'
 
 my $schema = decode_json(slurp_file('doc/rules.schema.json'));
 my $attributes = decode_json($node->safe_psql('postgres', 'SELECT risk_alert_internal._file_attributes()'));
-my %described;
+my %in_schema;
 foreach my $member (keys %$attributes)
 {
 	my $object = $member eq 'stream' ? $schema : $schema->{'$defs'}{$member};
 	while (my ($name, $property) = each %{ $object->{properties} })
 	{
 		my $type = ref $property->{type} ? join(' or ', @{ $property->{type} }) : $property->{type};
-		$described{$member}{$name} = (grep { $_ eq $name } @{ $object->{required} // [] }) ? uc $type : $type;
+		$in_schema{$member}{$name} = (grep { $_ eq $name } @{ $object->{required} // [] }) ? uc $type : $type;
 	}
 }
-is_deeply(\%described, $attributes, 'doc/rules.schema.json has the attributes that import_rules() takes');
+is_deeply(\%in_schema, $attributes, 'doc/rules.schema.json has the attributes that import_rules() takes');
 $node->stop;
 
 my $superseded = join('|', ($printed =~ /^## Superseded\n(.*)/ms)[0] =~ /^### (.*)$/mg);
