@@ -616,6 +616,7 @@ look_after_duties(void)
 	static const RaWorkerDuties alarms = {.tick = ra_alarm_tick};
 	static const RaWorkerDuties pruning = {.tick = ra_prune_tick};
 	static const RaWorkerDuties feeds = {.tick = ra_feeds_tick};
+	static const RaWorkerDuties gates = {.tick = ra_gates_tick};
 	static const RaWorkerDuties customers = {.tick = ra_customers_tick};
 	static const RaWorkerDuties deadlines = {.tick = ra_deadlines_tick};
 	static const RaWorkerDuties protection = {.tick = ra_protection_tick};
@@ -628,6 +629,7 @@ look_after_duties(void)
 		hold = look_after(&alarms) || hold;
 		hold = look_after(&pruning) || hold;
 		hold = look_after(&feeds) || hold;
+		hold = look_after(&gates) || hold;
 		hold = look_after(&customers) || hold;
 		hold = look_after(&deadlines) || hold;
 		hold = look_after(&protection) || hold;

@@ -86,6 +86,10 @@ DECLARE
     -- store events, which also takes privileges on the table
     ['risk_alert_admin risk_alert_scorer', 'decide() ingest() update_event()'],
 
+    -- use a gate, which takes none
+    ['risk_alert_admin', 'create_gate() _create_gate() _citext() _gate_document()'],
+    ['risk_alert_admin risk_alert_scorer', 'reserve() spend() cancel()'],
+
     -- score; conditions call in_list() and the like with the rights of their owner
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess() limit_left() limit_status() payable()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'limits check_limits() _limit_queries() _copy_for_limits()'],

@@ -301,7 +301,7 @@ DECLARE
     after jsonb;
 BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
-    rules := jsonb_strip_nulls(rules);
+    rules := risk_alert_internal._with_gate_defaults(s, jsonb_strip_nulls(rules));
     PERFORM risk_alert_internal._import_settings(s, rules, caller);
     s := risk_alert_internal._find_stream(stream_name);
     PERFORM risk_alert_internal._put_rule_set(s, risk_alert_internal._imported(s, rules, before, path, caller), caller, path);

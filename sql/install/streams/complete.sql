@@ -159,6 +159,7 @@ BEGIN
     IF NOT EXISTS (SELECT FROM risk_alert.dropped_screen d WHERE d.stream_id = s.stream_id) THEN
         PERFORM risk_alert_internal._add_needed_screen(s, caller);
         PERFORM risk_alert_internal._refuse_idle_decision(s);
+        PERFORM risk_alert_internal._check_gate(s);
     END IF;
 END
 $$;
@@ -229,6 +230,7 @@ BEGIN
         END;
     END IF;
     PERFORM risk_alert_internal._refuse_idle_decision(s);
+    PERFORM risk_alert_internal._check_gate(s);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_new_screen(risk_alert.stream, text) IS

@@ -40,7 +40,6 @@ static bool deferring = false;
 static bool try_restricted(Relation rel, void (*step) (void *arg), void *arg);
 static void notice_refusal(void *refused);
 static void run_step(Relation rel, void (*step) (void *arg), void *arg, bool defer);
-static bool has_own_code(Relation rel);
 static char *path_for_triggers(Relation rel);
 static void set_search_path(const char *path);
 static void set_restricted(bool restricted);
@@ -140,7 +139,7 @@ run_step(Relation rel, void (*step) (void *arg), void *arg, bool defer)
 {
 	bool		was_restricting = restricting;
 	bool		was_deferring = deferring;
-	bool		replans = MyBgworkerEntry == NULL || has_own_code(rel);
+	bool		replans = MyBgworkerEntry == NULL || ra_has_own_code(rel);
 	RaIdentity	caller;
 
 	ra_become(rel->rd_rel->relowner, &caller);
@@ -176,9 +175,8 @@ run_step(Relation rel, void (*step) (void *arg), void *arg, bool defer)
 	ra_unbecome(&caller);
 }
 
-/* May a statement on the table run the application's triggers, rules or policies? */
-static bool
-has_own_code(Relation rel)
+bool
+ra_has_own_code(Relation rel)
 {
 	Oid			ours = get_namespace_oid("risk_alert", false);
 

@@ -17,6 +17,9 @@
  */
 extern void ra_in_owner_session(Relation rel, void (*step) (void *arg), void *arg);
 
+/* May a statement on the table run the application's triggers, rules or policies? */
+extern bool ra_has_own_code(Relation rel);
+
 extern void ra_owner_session_command(RaCommand *command);
 
 #endif							/* RA_OWNER_SESSION_H */

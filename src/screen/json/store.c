@@ -24,7 +24,6 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/timestamp.h"
-#include "utils/typcache.h"
 
 #include "base/arguments.h"
 #include "base/compat.h"
@@ -87,7 +86,6 @@ static List *key_of(const RaTarget *target, List *fields);
 static void refuse_column(const RaTarget *target, AttrNumber attno, int code, const char *problem);
 static RaTargetSql insert_statement(const RaTarget *target, List *fields);
 static bool find_stored(const RaTarget *target, List *fields);
-static bool is_same_value(Form_pg_attribute att, Datum a, Datum b);
 static HeapTuple make_answer(const RaTarget *target, TupleDesc desc, const char *result,
 							 bool duplicate);
 static char *key_text(const RaTarget *target);
@@ -725,7 +723,7 @@ find_stored(const RaTarget *target, List *fields)
 		Datum		stored = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, at++,
 										   &isnull);
 
-		if ((isnull != field->isnull || (!isnull && !is_same_value(att, stored, field->value))) &&
+		if ((isnull != field->isnull || (!isnull && !ra_is_same_value(att, stored, field->value))) &&
 			!marks_draft(target, field->attno))
 			ereport(ERROR,
 					(errcode(ERRCODE_UNIQUE_VIOLATION),
@@ -737,20 +735,6 @@ find_stored(const RaTarget *target, List *fields)
 					 errtablecol(target->rel, field->attno)));
 	}
 	return true;
-}
-
-/* Compare two values of a column by its type's equality, or else as texts */
-static bool
-is_same_value(Form_pg_attribute att, Datum a, Datum b)
-{
-	TypeCacheEntry *type = lookup_type_cache(getBaseType(att->atttypid), TYPECACHE_EQ_OPR_FINFO);
-	Oid			output;
-	bool		varlena;
-
-	if (OidIsValid(type->eq_opr))
-		return DatumGetBool(FunctionCall2Coll(&type->eq_opr_finfo, att->attcollation, a, b));
-	getTypeOutputInfo(att->atttypid, &output, &varlena);
-	return strcmp(OidOutputFunctionCall(output, a), OidOutputFunctionCall(output, b)) == 0;
 }
 
 /*

@@ -18,6 +18,7 @@
 #include "utils/fmgroids.h"
 #include "utils/jsonb.h"
 #include "utils/lsyscache.h"
+#include "utils/typcache.h"
 
 #include "base/arguments.h"
 #include "base/compat.h"
@@ -328,4 +329,31 @@ ra_target_parse_key(const RaTarget *target, char *text)
 		key = lappend(key, field);
 	}
 	return key;
+}
+
+bool
+ra_is_same_value(Form_pg_attribute att, Datum a, Datum b)
+{
+	TypeCacheEntry *type = lookup_type_cache(getBaseType(att->atttypid), TYPECACHE_EQ_OPR_FINFO);
+	Oid			output;
+	bool		varlena;
+
+	if (OidIsValid(type->eq_opr))
+		return DatumGetBool(FunctionCall2Coll(&type->eq_opr_finfo, att->attcollation, a, b));
+	getTypeOutputInfo(att->atttypid, &output, &varlena);
+	return strcmp(OidOutputFunctionCall(output, a), OidOutputFunctionCall(output, b)) == 0;
+}
+
+/* create_gate() marks its table with a CHECK constraint of this name */
+bool
+ra_target_is_gate(const RaTarget *target)
+{
+	const TupleConstr *constraints = RelationGetDescr(target->rel)->constr;
+
+	for (int i = 0; constraints != NULL && i < constraints->num_check; i++)
+	{
+		if (strcmp(constraints->check[i].ccname, "risk_alert_gate") == 0)
+			return true;
+	}
+	return false;
 }

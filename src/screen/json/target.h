@@ -117,4 +117,10 @@ extern TupleDesc ra_target_key_desc(const RaTarget *target);
 /* Parse a key in the form that alerts show, and return its RaEventFields */
 extern List *ra_target_parse_key(const RaTarget *target, char *text);
 
+/* Has create_gate() made the table? */
+extern bool ra_target_is_gate(const RaTarget *target);
+
+/* Compare two values of a column by its type's equality, or else as texts */
+extern bool ra_is_same_value(Form_pg_attribute att, Datum a, Datum b);
+
 #endif							/* RA_SCREEN_TARGET_H */

@@ -177,6 +177,8 @@ update_decision(void *arg)
 		appendStringInfo(&update.sql, ", %1$s = CASE WHEN %1$s IS NOT NULL THEN %2$s END",
 						 ra_target_quote(target, target->reserved),
 						 deparse_expression(build_column_default(target->rel, target->reserved), NIL, false, false));
+	else if (ra_target_is_gate(target))
+		appendStringInfoString(&update.sql, ", expires_at = DEFAULT");
 	ra_target_append_where(target, &update, verdict->key);
 	appendStringInfoString(&update.sql, " RETURNING ");
 	ra_target_append_answer(target, &update);

@@ -52,6 +52,11 @@
 /* Interval between checks for reviews whose deadlines have passed */
 #define DEADLINES_MS 900
 
+/* Interval between checks for expired reservations, and the longer one while there is no gate */
+#define GATES_MS 1000
+#define NO_GATES_MS 5000
+
+static void expire_reservations(void);
 static bool is_due(TimestampTz *next, int pause);
 static bool run_job(const char *sql, void (*then) (void));
 
@@ -114,6 +119,23 @@ ra_prune_tick(void)
 				" (risk_alert_internal._prune_savepoints()),"
 				" (risk_alert_internal._prune_kept())) jobs (more)", NULL))
 		next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), PRUNE_AGAIN_MS);
+}
+
+void
+ra_gates_tick(void)
+{
+	static TimestampTz next = 0;
+
+	if (is_due(&next, NO_GATES_MS) &&
+		run_job("SELECT EXISTS (SELECT FROM risk_alert.stream"
+				" WHERE risk_alert_internal._is_gate(relation))", expire_reservations))
+		next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), GATES_MS);
+}
+
+static void
+expire_reservations(void)
+{
+	ra_end_reservations("SELECT * FROM risk_alert_internal._expiries()");
 }
 
 void

@@ -27,6 +27,9 @@ extern void ra_prune_tick(void);
  */
 extern void ra_feeds_tick(void);
 
+/* End the expired reservations of gates */
+extern void ra_gates_tick(void);
+
 /* Call _migrate(), which converts data that is stored in an old format */
 extern void ra_migration_tick(void);
 

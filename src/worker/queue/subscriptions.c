@@ -321,9 +321,15 @@ ra_subscriptions_complete(int32 stream_id)
 void
 ra_subscriptions_void(void)
 {
+	ra_end_reservations("SELECT * FROM risk_alert_internal._voidings()");
+}
+
+void
+ra_end_reservations(const char *query)
+{
 	SPITupleTable *deletions;
 
-	if (SPI_execute("SELECT * FROM risk_alert_internal._voidings()", false, 0) != SPI_OK_SELECT)
+	if (SPI_execute(query, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not find the tables with reservations");
 	deletions = SPI_tuptable;
 	for (uint64 i = 0; i < deletions->numvals; i++)

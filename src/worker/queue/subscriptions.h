@@ -33,4 +33,7 @@ extern TimestampTz ra_subscriptions_complete(int32 stream_id);
 /* Delete the reservations that no payment has confirmed in time.  Needs an SPI connection. */
 extern void ra_subscriptions_void(void);
 
+/* Run each statement that the query returns, as the role in its first column */
+extern void ra_end_reservations(const char *query);
+
 #endif							/* RA_SUBSCRIPTIONS_H */

@@ -1,0 +1,112 @@
+--
+-- A gate: reserve(), spend() and cancel(), called by a role without any privilege on the table.
+--
+\set SHOW_CONTEXT never
+\pset tuples_only on
+\pset format unaligned
+SET search_path = public, risk_alert;
+CREATE ROLE regress_gate_owner IN ROLE risk_alert_admin;
+CREATE ROLE regress_gate_shop IN ROLE risk_alert_scorer;
+GRANT CREATE ON SCHEMA public TO regress_gate_owner;
+SET ROLE regress_gate_owner;
+SELECT create_gate('checkout', columns => 'email text, card text', parties => '{"email": "customer", "card": "card"}');
+SELECT FROM create_limit('checkout', 'daily', 'email', 'amount', '1 day', 1000, filter => $$currency = 'eur'$$);
+SELECT FROM create_rule('checkout', 'large', 'amount > 700', decision => 'review');
+SELECT FROM create_rule('checkout', 'odd', 'amount = 77', decision => 'challenge');
+SELECT export_rules('checkout');
+RESET ROLE;
+CREATE FUNCTION pay(email text, amount numeric, card text DEFAULT 'c1') RETURNS jsonb
+    RETURN jsonb_build_object('email', email, 'amount', amount, 'currency', 'EUR', 'card', card);
+\set answer 'SELECT decision, code, state, limit_name, duplicate FROM'
+\set shop 'SET ROLE regress_gate_shop;'
+
+-- claim: a reservation takes room, each call can be repeated, and cancel() gives the room back for good
+:shop
+SELECT FROM checkout;
+:answer reserve('checkout', 'a', pay('ann@example.org', 600));
+:answer reserve('checkout', 'a', pay('ann@example.org', 600));
+SELECT decision, code, state, limit_name, resets_at BETWEEN now() + '23 hours' AND now() + '1 day'
+  FROM reserve('checkout', 'b', pay(' ANN@example.org', 600));
+:answer spend('checkout', 'b');
+:answer spend('checkout', 'a');
+:answer spend('checkout', 'a');
+:answer cancel('checkout', 'a');
+:answer cancel('checkout', 'a');
+:answer spend('checkout', 'a');
+:answer reserve('checkout', 'a', pay('ann@example.org', 600));
+:answer reserve('checkout', 'b', pay('ann@example.org', 6));
+:answer spend('checkout', 'nothing');
+:answer cancel('checkout', 'nothing');
+
+-- claim: spend() takes a new payment or a smaller amount; a larger one is judged, and a spent payment cannot grow
+:answer spend('checkout', 'c', pay('ann@example.org', 500));
+:answer spend('checkout', 'c', '{"amount": 501}');
+:answer spend('checkout', 'c', '{"card": "c2"}');
+:answer spend('checkout', 'c', '{"amount": 400}');
+:answer reserve('checkout', 'd', pay('ann@example.org', 500));
+:answer spend('checkout', 'd', '{"amount": 100}');
+:answer reserve('checkout', 'e', pay('ann@example.org', 100));
+:answer spend('checkout', 'e', '{"amount": 501}');
+SELECT limit_left('checkout', 'daily', '{"email": "Ann@example.org", "currency": "EUR"}');
+:answer spend('checkout', 'f', pay('', 5));
+:answer spend('checkout', 'g', pay('gus@example.org', 77));
+
+-- claim: a forced payment is recorded beyond the limit, also after a denial or a cancellation
+:answer spend('checkout', 'h', pay('ann@example.org', 650), forced => true);
+:answer spend('checkout', 'e', forced => true);
+:answer spend('checkout', 'a', forced => true);
+SELECT used FROM limit_status('checkout', 'daily', '{"email": "ann@example.org", "currency": "EUR"}');
+
+-- claim: a payment waits for its verdict, and spend() checks blocks once more
+:answer reserve('checkout', 'i', pay('ida@example.org', 800));
+:answer spend('checkout', 'i');
+:answer spend('checkout', 'j', pay('jon@example.org', 800));
+:answer reserve('checkout', 'k', pay('kim@example.org', 10, 'stolen'));
+RESET ROLE;
+SELECT approve_event('checkout', 'i'), deny_event('checkout', 'j');
+SELECT FROM block_party('card', 'stolen'::text, note => 'reported');
+:shop
+:answer spend('checkout', 'i', '{"amount": 750}');
+:answer spend('checkout', 'j');
+:answer spend('checkout', 'k');
+
+-- claim: spend() is refused where a rollback could undo it, and mistakes are errors
+BEGIN;
+:answer spend('checkout', 'l', pay('lea@example.org', 1));
+ROLLBACK;
+:answer reserve('checkout', 'l', '{"amount": 1}');
+:answer reserve('checkout', 'l', pay('lea@example.org', 1) || '{"state": "spent"}');
+:answer reserve('checkout', 'l', pay('lea@example.org', 1) || '{"created_at": "2020-01-01"}');
+:answer reserve('checkout', '', pay('lea@example.org', 1));
+RESET ROLE;
+
+-- claim: a reservation expires and is then judged again, but not while it waits for a verdict
+:answer reserve('checkout', 'm', pay('max@example.org', 600));
+:answer reserve('checkout', 'n', pay('nia@example.org', 900));
+UPDATE checkout SET expires_at = now() WHERE key IN ('m', 'n');
+DO $$ BEGIN
+    FOR n IN 1 .. 600 LOOP
+        EXIT WHEN EXISTS (SELECT FROM checkout WHERE (key, state) = ('m', 'expired'));
+        PERFORM pg_sleep(0.1);
+    END LOOP;
+END $$;
+SELECT approve_event('checkout', 'n');
+SELECT key, state, expires_at > now() FROM checkout WHERE key IN ('m', 'n') ORDER BY 1;
+:answer spend('checkout', 'o', pay('max@example.org', 600));
+:answer spend('checkout', 'm');
+
+-- claim: a file of rules works on a gate, and nothing takes its life cycle or its screen away
+SELECT import_rules('checkout', stream_rules('checkout') - '{paid,void,screen,parties}'::text[] || '{"deny_at": 90}') > 0;
+SELECT stream_rules('checkout') -> 'screen', stream_rules('checkout') ->> 'paid', stream_rules('checkout') -> 'parties';
+SELECT set_lifecycle('checkout', paid => 'false');
+SELECT alter_screen('checkout', on_deny => 'error');
+ALTER TABLE checkout DISABLE TRIGGER risk_alert_screen;
+:answer spend('checkout', 'p', pay('pia@example.org', 1));
+ALTER TABLE checkout ENABLE TRIGGER risk_alert_screen;
+
+SELECT FROM unblock_party('card', 'stolen'::text, note => 'found') a, unwatch('checkout', force => true) b;
+DROP TABLE checkout;
+DROP FUNCTION pay;
+DROP EXTENSION citext;
+REVOKE CREATE ON SCHEMA public FROM regress_gate_owner;
+DROP ROLE regress_gate_owner, regress_gate_shop;
