@@ -352,6 +352,9 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,rules', stream_name, rules::text);
     PERFORM risk_alert_internal._check_document(stream_name, rules);
+
+    -- an export does not qualify the names and operators of schema public
+    path := concat_ws(', ', NULLIF(NULLIF(path, ''), '""'), 'public');
     IF rules ->> 'event_time' IS NOT NULL AND NOT EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = stream_name) THEN
         relation := risk_alert_internal._table_named(table_name, path);
         IF relation IS NULL THEN

@@ -28,14 +28,14 @@ CREATE FUNCTION risk_alert_internal._spelling_digest(object jsonb, attribute tex
         CASE attribute WHEN 'aggregate' THEN object ->> 'filter' WHEN 'filter' THEN object ->> 'aggregate' END));
 COMMENT ON FUNCTION risk_alert_internal._spelling_digest(jsonb, text) IS 'internal: the key of an attribute''s spelling';
 
--- Would a text mean the same in a file?  It would not if the session's search_path has found one of its operators, or a name
--- outside schema public, or if the session's settings have given a constant its value.
+-- Would a text mean the same in a file?  It would not if the session's search_path has found one of its names outside schema
+-- public, or if the session's settings have given a constant its value.
 CREATE FUNCTION risk_alert_internal._reads_alike(canonical text, typed text) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT NOT EXISTS (SELECT FROM risk_alert_internal._expression_terms(canonical) t
-                        WHERE t.kind IN ('call', 'cast', 'operator') AND t.qualifier NOT IN ('risk_alert', CASE t.kind WHEN 'operator' THEN '' ELSE 'public' END)
+                        WHERE t.kind IN ('call', 'cast', 'operator') AND t.qualifier NOT IN ('risk_alert', 'public')
                           AND strpos(typed, quote_ident(t.qualifier) || '.') = 0)
            AND (canonical !~ '''::(time|date|tstz|tsrange)'
                 OR current_setting('TimeZone') IN ('UTC', 'Etc/UTC') AND current_setting('DateStyle') LIKE '%MDY')
