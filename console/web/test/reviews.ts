@@ -226,4 +226,23 @@ await run({
     await dialog(ada).getByText('night (20) + large (50) + abroad (15) reach the 80').waitFor();
     await checkBothLooks(ada);
   },
+
+  'a payment that needs two approvals shows the first to the second analyst': async () => {
+    sql(`SELECT risk_alert.alter_stream('transfers', review_within => '4 hours');
+         SELECT risk_alert.alter_rule('transfers', 'large', approvals => 2);
+         GRANT SELECT ON transfers TO bob`);
+    pay("(21, 'yara', 'yves', 700)");
+
+    const url = `/?alert=${alertOf(21)}&payment=21&of=transfers`;
+    const bob = await logIn('bob', url);
+
+    await bob.getByText('Needs two approvals').waitFor();
+    await bob.getByRole('button', { name: 'Approve', disabled: false }).click();
+    await bob.getByText('has the first of two approvals').waitFor();
+    assert.equal(verdictOf(21), 'review||');
+    await ann.goto(url);
+    await ann.getByText('Approved by bob; needs one more').waitFor();
+    await ann.getByRole('button', { name: 'Approve', disabled: false }).click();
+    await eventually(() => verdictOf(21), 'approve|ann|');
+  },
 });
