@@ -15,9 +15,7 @@ SELECT *, CASE WHEN isfinite(from_time) THEN from_time::date END AS first_day,
 FROM risk_alert.proposals WHERE proposal_id = $1;
 
 -- route: read proposal_diff(proposal_id)
-SELECT *, CASE WHEN (kind, attribute) = ('rule', 'condition') THEN risk_alert_internal._limit_maximum(old) END AS old_maximum,
-       CASE WHEN (kind, attribute) = ('rule', 'condition') THEN risk_alert_internal._limit_maximum(new) END AS new_maximum
-FROM risk_alert.proposal_diff($1);
+SELECT * FROM risk_alert.proposal_diff($1);
 
 -- route: slow backtest_proposal(proposal_id, from_time, to_time)
 SELECT *, (SELECT s.version FROM risk_alert.proposals p JOIN risk_alert.streams s USING (stream)

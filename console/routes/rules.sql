@@ -48,9 +48,7 @@ SELECT version, made_at, made_at::date AS day, made_by, features, rules FROM ris
 WHERE stream = $1 ORDER BY version DESC LIMIT 200;
 
 -- route: read version_diff(stream, from_version, to_version)
-SELECT *, CASE WHEN (kind, attribute) = ('rule', 'condition') THEN risk_alert_internal._limit_maximum(old) END AS old_maximum,
-       CASE WHEN (kind, attribute) = ('rule', 'condition') THEN risk_alert_internal._limit_maximum(new) END AS new_maximum
-FROM risk_alert.rule_set_diff($1, $2, $3);
+SELECT * FROM risk_alert.rule_set_diff($1, $2, $3);
 
 -- The dialog has shown all differences, so this route and the next may remove a limit or a sanctions check.
 -- route: write restore_version(stream, version)

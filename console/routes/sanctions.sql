@@ -26,9 +26,8 @@ ORDER BY e.rank, e.score DESC, e.list, e.entry LIMIT $2;
 -- For each stream: its references to the lists, the rules that use these or check embargoes, and whether payments wait
 -- route: read sanctions_checks()
 SELECT s.stream,
-       s.review_within IS NOT NULL AND EXISTS (
-           SELECT FROM risk_alert.configuration(s.stream) c
-           WHERE c.kind = 'screen' AND COALESCE(c.options ->> 'decision_column', c.options ->> 'result_column') <> '') AS holds,
+       s.review_within IS NOT NULL
+           AND COALESCE(risk_alert.stream_rules(s.stream) -> 'screen' ?| '{decision_column,result_column}', false) AS holds,
        (SELECT COALESCE(jsonb_agg(jsonb_build_object('reference', f.reference, 'match', f.match) ORDER BY f.reference), '[]')
         FROM risk_alert.stream_references f
         WHERE f.stream = s.stream AND f.table_name = 'risk_alert.sanctioned_names') AS references,

@@ -29,16 +29,32 @@ SELECT risk_alert.retry_on_lock(format(
          'SELECT risk_alert.watch(%L, %L, key => %L, name => %L, entity => %L, amount => %L, label => %L)',
          $1::text, $2::text, $3::text, $4::text, $5::text, $6::text, $7::text)) AS stream;
 
--- route: read configuration(stream)
-SELECT * FROM risk_alert.configuration($1);
+-- The document is sent as text, so that its numbers keep their type.
+-- route: read stream_rules(stream)
+SELECT risk_alert.stream_rules($1)::text AS rules,
+       (SELECT jsonb_object_agg(severity, concat_ws(' ', NULLIF(d, 0) || CASE d WHEN 1 THEN ' day' ELSE ' days' END,
+                                                    NULLIF(h, 0) || CASE h WHEN 1 THEN ' hour' ELSE ' hours' END,
+                                                    NULLIF(m, 0) || CASE m WHEN 1 THEN ' minute' ELSE ' minutes' END,
+                                                    NULLIF(s, 0) || CASE s WHEN 1 THEN ' second' ELSE ' seconds' END))
+        FROM risk_alert.deadlines, trim_scale(extract(epoch FROM within)) t,
+             LATERAL (SELECT div(t, 86400), div(t % 86400, 3600), div(t % 3600, 60), t % 60) p (d, h, m, s)) AS deadlines;
 
--- route: write configure(stream, changes, propose, note)
-SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.configure(%L, %L, propose => %L, note => %L)',
-                                       $1::text, $2::jsonb, $3::bool, $4::text)) AS proposal_id;
+-- route: write import_rules(stream, rules)
+SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.import_rules(%L, %L)', $1::text, $2::text)) AS version;
 
--- route: slow try_limit(stream, changes)
-SELECT risk_alert.configure($1, $2)
+-- route: write propose_rules(stream, rules, note)
+SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.propose_changes(%L, %L, %L)', $1::text,
+         format('SELECT risk_alert.import_rules(%L, %L)', $1::text, $2::text), $3::text)) AS proposal_id;
+
+-- route: slow try_limit(stream, rules)
+SELECT risk_alert.import_rules($1, $2::text)
 /* This creates a shadow limit.  To only try it, as the console did, run it between BEGIN and ROLLBACK. */;
+
+-- route: write set_deadlines(deadlines)
+SELECT count(risk_alert.set_deadline(key, NULLIF(value, '')::interval)) FROM jsonb_each_text($1::jsonb);
+
+-- route: write unwatch(stream)
+SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.unwatch(%L)', $1::text));
 
 -- route: read missing_indexes(stream)
 SELECT DISTINCT remediation FROM risk_alert.check_setup()

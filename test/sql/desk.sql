@@ -52,7 +52,7 @@ SELECT changed_by IS NULL, action, detail, note FROM audit_log('alert', max_rows
 SELECT action FROM audit_log('alert', current_user::text, max_rows => 1);
 
 -- claim: a screen that is changed in a subtransaction is not logged as dropped
-SELECT FROM retry_on_lock($$SELECT risk_alert.configure('dk_cards', '[{"kind": "screen", "name": "", "set": {"timeout": "200 ms"}}]')$$);
+SELECT FROM retry_on_lock($$SELECT risk_alert.alter_screen('dk_cards', timeout => '200 ms')$$);
 SELECT action FROM audit_log('screen') WHERE object = 'dk_cards';
 
 -- claim: a refusal raises an alert whether it takes the points of several rules or one rule denies

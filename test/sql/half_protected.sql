@@ -27,7 +27,7 @@ EXCEPTION WHEN OTHERS THEN
     RETURN CASE WHEN SQLSTATE LIKE 'RA%' THEN SQLSTATE ELSE SQLSTATE || ': ' || SQLERRM END;
 END $$;
 CREATE VIEW hp_streams AS
-    SELECT s.stream, EXISTS (SELECT FROM configuration(s.stream) c WHERE c.kind = 'screen') AS screened,
+    SELECT s.stream, stream_rules(s.stream) ? 'screen' AS screened,
            s.paid, s.void, s.review_within, s.reads_decision
       FROM streams s WHERE s.stream IN ('hp', 'hp_other');
 

@@ -307,8 +307,7 @@ SELECT role, f.proname AS function, c.proname AS lacks
    AND (f.proname, c.proname) NOT IN (('_publish_entries', '_publish_list'), ('_try_statements', 'drop_rule'),
                                       ('_try_statements', '_begin_trial'), ('_try_statements', '_end_trial'),
                                       ('_try_statements', '_check_proposed_statements'),
-                                      ('_configure', 'drop_rule'), ('_configure', '_lock_configuration'),
-                                      ('_change_statement', 'set_deadline'), ('_apply_tuning', 'alter_rule'),
+                                      ('_apply_tuning', 'alter_rule'),
                                       ('_try_changes', 'drop_rule'), ('_try_changes', '_propose_changes'))
  ORDER BY 1, 2, 3;
 

@@ -126,7 +126,7 @@ await run({
     await choose('If a rule cannot', 'Deny the row');
     await refused('Save', /another role's approval/);
     await submitDialog(ada, 'Propose', { Why: 'stricter' });
-    await panel(ada, 'Change').getByText('on_failure=closed').first().waitFor();
+    await panel(ada, 'Change').getByText('closed').first().waitFor();
     assert.doesNotMatch(screen(), /closed/);
     assert.equal(await ada.getByText('will no longer be').count(), 0);
     assert.equal(await panel(ada, 'Backtest').count(), 0);
@@ -148,8 +148,8 @@ await run({
 
   'the approver is told that payments will no longer be refused': async () => {
     ada = await logIn('ada');
-    for (const change of ['"drop": true', '"set": {"on_deny": "mark"}']) {
-      const id = sql(`SELECT risk_alert.configure('payments', '[{"kind": "screen", ${change}}]', propose => true)`);
+    for (const change of ["drop_screen('payments')", "alter_screen('payments', on_deny => 'mark')"]) {
+      const id = sql(`SELECT risk_alert.propose_changes('payments', $$SELECT risk_alert.${change}$$)`);
 
       await ada.goto(`/approvals/${id}`);
       await ada.getByText('Denied rows will no longer be refused.').waitFor();
@@ -258,5 +258,20 @@ await run({
     assert.equal(stored(), '');
     await submitDialog(ada, 'Save');
     assert.equal(stored(), '1500|active');
+  },
+
+  'changing a limit keeps the options that the form lacks': async () => {
+    const stored = () => sql("SELECT zone, anchor, refunds, warn_at FROM risk_alert.limits WHERE name = 'billed'");
+
+    sql(`SELECT risk_alert.create_limit('tickets', 'billed', 'card', 'price', maximum => 9000, since => 'month',
+           zone => $$'Asia/Tokyo'$$, anchor => $$'2020-01-15Z'::timestamptz$$, refunds => true, warn_at => 0.8)`);
+
+    const before = stored();
+
+    await ada.goto('/rules?stream=tickets');
+    await button(ada, 'Change limit billed').click();
+    await submitDialog(ada, 'Save', { Maximum: '8000' });
+    assert.equal(sql("SELECT maximum FROM risk_alert.limits WHERE name = 'billed'"), '8000');
+    assert.equal(stored(), before);
   },
 });

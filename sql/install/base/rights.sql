@@ -45,11 +45,8 @@ DECLARE
       import_rules() _import_document() _import_rules() restore_rule_set() _restore_rule_set()
       _check_proposed_statements() _begin_trial() _end_trial() _propose_changes()
       approve_changes() _approve_changes() list_entries=arwd'],
-    ['risk_alert_admin', '_lock_configuration()'],
-    ['risk_alert_admin risk_alert_analyst',
-     'configure() _configure() _change_statements() _change_statement() _check_screen_target()
-      retry_on_lock() _retry_on_lock()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'configuration() column_values()'],
+    ['risk_alert_admin risk_alert_analyst', 'retry_on_lock() _retry_on_lock()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'column_values()'],
 
     -- raise the alerts of stored rows
     ['risk_alert_admin', 'rescan()'],

@@ -20,7 +20,7 @@ CREATE FUNCTION risk_alert_internal._file_attributes() RETURNS json
         "updates": "boolean", "trigger": "string"},
     "references": {"name": "STRING", "table": "STRING", "match": "STRING", "order_by": "string", "valid_from": "string"},
     "features": {"name": "STRING", "source": "string", "entity": "STRING", "lookup": "string", "aggregate": "STRING",
-        "within": "STRING", "since": "string", "last": "number", "delay": "string", "filter": "string",
+        "within": "string", "since": "string", "last": "number", "delay": "string", "filter": "string",
         "include_current": "boolean", "counts": "string", "counts_denied": "boolean"},
     "limits": {"name": "STRING", "entity": "STRING", "amount": "string", "within": "string", "since": "string", "zone": "string",
         "anchor": "string", "maximum": "NUMBER OR STRING", "filter": "string", "refunds": "boolean", "warn_at": "number",

@@ -177,7 +177,12 @@ DECLARE
     name CONSTANT text := risk_alert_internal._identifier('feature', x ->> 'name');
     present CONSTANT jsonb := risk_alert_internal._named(here -> 'features', name);
 BEGIN
-    IF risk_alert_internal._portable_feature(present) = x THEN
+    x := jsonb_build_object('within', COALESCE(risk_alert_internal._calendar_length(x ->> 'since'),
+                                               CASE WHEN risk_alert_internal._first_name(x ->> 'aggregate') = 'first_seen'
+                                                    THEN interval '10 years' END)) || x;
+    IF x ->> 'within' IS NULL THEN
+        RAISE null_value_not_allowed USING MESSAGE = format('feature "%s" needs attribute "within"', name);
+    ELSIF risk_alert_internal._portable_feature(present) = x THEN
         RETURN present;
     END IF;
     RETURN risk_alert_internal._feature_definition(risk_alert_internal._checked_feature(s, x, path, caller)) - 'owner';

@@ -37,7 +37,7 @@ my %helpers = (
 	risk_alert_monitor => ['_shared_actions'],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
 	public => [ qw(_check_setup _go_live _citus_kind _distribution_column _event_id _parties _expression_terms
-		  _limit_maximum _currencies _alert_amount _claims_since _rule_kind _parse_screen _trigger_arguments _is_refused
+		  _currencies _alert_amount _claims_since _rule_kind _parse_screen _trigger_arguments _is_refused
 		  _currency_of _proposal_conflict _queued _reviews_of_workers _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
@@ -187,7 +187,7 @@ foreach my $role ('public', @groups)
 			# these check first whether the caller may
 			next if $role ne 'risk_alert_admin'
 			  && "$o->{name} $object{$used}{name}" =~ /^(?:_publish_entries\ _publish_list
-				|_configure\ (?:drop_rule|_lock_configuration)|_change_statement\ set_deadline|_apply_tuning\ alter_rule
+				|_apply_tuning\ alter_rule
 				|_try_changes\ (?:drop_rule|_propose_changes)
 				|_try_statements\ (?:drop_rule|_begin_trial|_end_trial|_check_proposed_statements))$/x;
 			if ($kind eq 'view' && $o->{kind} eq 'view')

@@ -78,7 +78,7 @@ export const RULE_ROUTES: Route[] = [
   'streams',
   'rules',
   'features',
-  'configuration',
+  'stream_rules',
   'tables',
   'vocabulary',
   'versions',

@@ -255,8 +255,6 @@ export interface Difference {
   attribute: string;
   old: string | null;
   new: string | null;
-  old_maximum: string | null;
-  new_maximum: string | null;
 }
 export interface Word {
   kind: string;

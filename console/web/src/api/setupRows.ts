@@ -12,6 +12,12 @@ export interface Configured {
   options: Options;
 }
 
+export interface StreamRules {
+  /** The document as JSON */
+  rules: string;
+  deadlines: Options | null;
+}
+
 export interface TableColumn {
   /** Quoted where SQL needs that */
   name: string;
@@ -27,9 +33,12 @@ export interface SetupRows {
   table_columns: TableColumn;
   column_values: { value: string };
   watch: { stream: string };
-  configuration: Configured;
+  stream_rules: StreamRules;
   try_limit: unknown;
-  configure: { proposal_id: Num | null };
+  import_rules: unknown;
+  propose_rules: { proposal_id: Num };
+  set_deadlines: unknown;
+  unwatch: unknown;
   missing_indexes: { remediation: string };
   accept_cause: unknown;
   try_rescan: Rescanned;

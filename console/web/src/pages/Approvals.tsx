@@ -72,14 +72,18 @@ const statusOf = ({ status, proposed_by, decided_by }: ProposalSummary) =>
 
 /** A backtest counts decisions, so it does not show that they would no longer be enforced. */
 function ScreenWarning({ diff = [] }: { diff?: Difference[] }) {
-  const screen = diff.find(({ kind }) => kind === 'screen');
-  const refuses = (trigger: string | null) => /'on_deny=(error|skip)'/i.test(trigger ?? '');
+  const changed = (name: string) => diff.find(({ kind, attribute }) => kind === 'screen' && attribute === name);
+  const isDropped = changed('concurrency')?.new === null;
 
-  if (!screen?.old || refuses(screen.new) || (screen.new && !refuses(screen.old))) return null;
+  // A trigger that was made by hand is shown as its text.
+  const refuses = (side: 'old' | 'new') =>
+    /(^|on_deny=)(error|skip)/i.test(changed('trigger')?.[side] ?? changed('on_deny')?.[side] ?? '');
+
+  if (!isDropped && (!refuses('old') || refuses('new'))) return null;
   return (
     <Callout tone="error">
-      <strong>Denied rows will no longer be {refuses(screen.old) ? 'refused' : 'marked'}.</strong>{' '}
-      {screen.new ? 'The screen will store them like all others.' : 'This proposal drops the screen.'} A backtest does
+      <strong>Denied rows will no longer be {refuses('old') ? 'refused' : 'marked'}.</strong>{' '}
+      {isDropped ? 'This proposal drops the screen.' : 'The screen will store them like all others.'} A backtest does
       not show this: its “Denied” counts decisions, whether or not they stop a payment.
     </Callout>
   );

@@ -37,23 +37,11 @@ function Changed({ before, after }: { before: string | null; after: string | nul
   );
 }
 
-/** The rule of a limit is of our own making, so only its maximum is shown.  Its feature has the other options. */
-function withPlainLimits(rows: Difference[]): Difference[] {
-  const isOrdinary = (row: Difference) => (row.old && !row.old_maximum) || (row.new && !row.new_maximum);
-  const limits = rows.filter((row) => row.old_maximum !== row.new_maximum && !isOrdinary(row));
-
-  return rows.flatMap((row) => {
-    if (!limits.some(({ kind, name }) => kind === row.kind && name === row.name)) return row;
-    if (row.attribute !== 'condition') return row.attribute === 'status' ? { ...row, kind: 'limit' } : [];
-    return { ...row, kind: 'limit', attribute: 'maximum', old: row.old_maximum, new: row.new_maximum };
-  });
-}
-
 export function Diff({ stream, rows }: { stream: string; rows: Difference[] }) {
   const readable = useReadable(stream);
   const objects = new Map<string, Difference[]>();
 
-  for (const row of withPlainLimits(rows)) {
+  for (const row of rows) {
     const key = JSON.stringify([row.kind, row.name]);
 
     objects.set(key, [...(objects.get(key) ?? []), row]);

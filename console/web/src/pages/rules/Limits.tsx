@@ -1,6 +1,5 @@
 // The limits of a stream, above its rules.
 
-import { useRoute } from '../../api/queries';
 import type { Stream } from '../../api/rows';
 import type { Options } from '../../api/setupRows';
 import { Panel, Rows } from '../../ui/Panel';
@@ -8,6 +7,7 @@ import { Code } from '../../ui/Sql';
 import { Empty } from '../../ui/messages';
 import { Table } from '../../ui/Table';
 import { Status } from '../../ui/values';
+import { useObjects } from '../setup/document';
 import { ChangeOrDrop, EditButton } from '../setup/Edit';
 
 function Description({ options: { maximum, amount, entity, within, since, filter } }: { options: Options }) {
@@ -21,12 +21,12 @@ function Description({ options: { maximum, amount, entity, within, since, filter
 }
 
 export function Limits({ stream }: { stream: Stream }) {
-  const configuration = useRoute('configuration', { stream: stream.stream });
-  const limits = configuration.data?.rows.filter((row) => row.kind === 'limit') ?? [];
+  const { query, objects } = useObjects(stream.stream);
+  const limits = objects.filter((row) => row.kind === 'limit');
 
   return (
-    <Panel title="Limits" sql={[configuration]} tools={<EditButton action="Add" stream={stream} kind="limit" />}>
-      <Rows of={configuration}>
+    <Panel title="Limits" sql={[query]} tools={<EditButton action="Add" stream={stream} kind="limit" />}>
+      <Rows of={query}>
         {() =>
           limits.length === 0 ? (
             <Empty>None. A limit caps what a card or an account can spend, and refuses what would exceed it.</Empty>

@@ -11,6 +11,7 @@ import { openDialog } from '../../ui/Dialog';
 import { Condition } from '../../ui/Sql';
 import { toast, toastError } from '../../ui/toast';
 import { ChangeDialog } from './ChangeDialog';
+import { readObjects } from './document';
 import { RefusalWarning } from './refusals';
 
 interface Props {
@@ -84,7 +85,7 @@ export function ActivateButton(props: Props) {
   const { stream, pack } = props;
 
   async function open() {
-    const { rows } = await call('configuration', { stream: stream.stream });
+    const rows = await readObjects(stream.stream);
 
     // A rule that its circuit breaker has stopped must not come back with “Select all”.
     const tripped = (await call('rules', { stream: stream.stream })).rows.flatMap((row) =>

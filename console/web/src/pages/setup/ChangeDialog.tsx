@@ -3,22 +3,13 @@
 import { type ReactNode, useState } from 'react';
 import { ApiError, callSlow, type Notice } from '../../api/client';
 import { RULE_ROUTES } from '../../api/queries';
-import type { Kind, Options } from '../../api/setupRows';
 import { useViewer } from '../../api/viewer';
 import { navigate } from '../../lib/router';
 import { Field } from '../../ui/controls';
 import { FormDialog, STAY_OPEN } from '../../ui/Dialog';
 import { Notices } from '../../ui/messages';
 import { perform } from '../../ui/toast';
-
-export interface Change {
-  kind: Kind;
-  name: string;
-  /** The options when the dialog was opened, or null for a new object */
-  expect: Options | null;
-  set?: Options;
-  drop?: true;
-}
+import { type Change, editedDocument } from './document';
 
 interface Props {
   stream: string;
@@ -84,7 +75,8 @@ export function ChangeDialog({ stream, title, submit, changes, problem, done, ne
 
   async function tryLimit() {
     const shadows = changes.map((change) => ({ ...change, set: { ...change.set, status: 'shadow' } }));
-    const { notices } = await callSlow('try_limit', { stream, changes: shadows }, new AbortController().signal);
+    const rules = await editedDocument(stream, shadows);
+    const { notices } = await callSlow('try_limit', { stream, rules }, new AbortController().signal);
 
     setTrial({
       of: JSON.stringify(changes),
@@ -93,15 +85,30 @@ export function ChangeDialog({ stream, title, submit, changes, problem, done, ne
     return STAY_OPEN;
   }
 
+  async function apply(rules: string) {
+    const [first] = changes;
+
+    if (first?.kind === 'deadlines') await perform('set_deadlines', { deadlines: first.set }, RULE_ROUTES, () => done);
+    else if (first?.kind === 'stream' && first.drop) await perform('unwatch', { stream }, RULE_ROUTES, () => done);
+    else await perform('import_rules', { stream, rules }, RULE_ROUTES, () => done);
+    onApplied?.();
+  }
+
   async function send(note: string | null) {
     if (problem) throw new ApiError(0, { message: problem });
     if (mustTry) return tryLimit();
     try {
-      const made = await perform('configure', { stream, changes, propose, note }, RULE_ROUTES, (row) =>
-        propose ? `Proposal ${row?.proposal_id} waits for approval.` : done,
-      );
+      const rules = await editedDocument(stream, changes);
+      const made = propose
+        ? await perform(
+            'propose_rules',
+            { stream, rules, note },
+            RULE_ROUTES,
+            (row) => `Proposal ${row?.proposal_id} waits for approval.`,
+          )
+        : undefined;
 
-      if (!propose) onApplied?.();
+      if (!propose) await apply(rules);
       if (next ?? propose) navigate(next ?? `/approvals/${made?.proposal_id}`);
     } catch (error) {
       if (!(error instanceof ApiError && error.report.detail?.includes('risk_alert.require_approval'))) throw error;

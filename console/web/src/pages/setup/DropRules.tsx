@@ -1,7 +1,6 @@
 // Drops several rules, and the features that only they use, in one version of the rule set or in one proposal.
 
 import { useState } from 'react';
-import { call } from '../../api/client';
 import type { Configured } from '../../api/setupRows';
 import { cannotPropose, useViewer } from '../../api/viewer';
 import { tokenize } from '../../lib/condition';
@@ -12,6 +11,7 @@ import { Callout } from '../../ui/messages';
 import { toastError } from '../../ui/toast';
 import { Status } from '../../ui/values';
 import { ChangeDialog } from './ChangeDialog';
+import { readObjects, unquoted } from './document';
 
 interface Props {
   stream: string;
@@ -23,7 +23,7 @@ interface Props {
 function namesIn({ options: { condition, aggregate, filter, reason } }: Configured): string[] {
   return tokenize([condition, aggregate, filter, ...(reason?.match(/\{[^}]*\}/g) ?? [])].join(' '))
     .filter(({ kind }) => kind === 'name')
-    .map(({ text }) => text.replace(/^"|"$/g, '').replaceAll('""', '"'));
+    .map(({ text }) => unquoted(text));
 }
 
 /** The features that lose their last user, each before those that it uses.  The database refuses any that a model uses. */
@@ -90,7 +90,7 @@ function DropRules({ stream, only, onApplied, objects }: Props & { objects: Conf
 
 export function DropRulesButton(props: Props) {
   async function open() {
-    const { rows } = await call('configuration', { stream: props.stream });
+    const rows = await readObjects(props.stream);
 
     openDialog(<DropRules {...props} objects={rows} />);
   }

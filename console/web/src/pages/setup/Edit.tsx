@@ -1,7 +1,6 @@
 // The buttons and dialogs that add, change and drop one object of a stream.
 
 import { useState } from 'react';
-import { call } from '../../api/client';
 import { refresh, RULE_ROUTES } from '../../api/queries';
 import type { Stream } from '../../api/rows';
 import type { Options } from '../../api/setupRows';
@@ -10,6 +9,7 @@ import { Button, Field } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
 import { toast, toastError } from '../../ui/toast';
 import { ChangeDialog } from './ChangeDialog';
+import { readObjects } from './document';
 import { MissingIndexes } from './notices';
 import { OptionFields } from './OptionFields';
 import { changedOptions, FIELDS, isInterval } from './options';
@@ -119,7 +119,7 @@ export function EditButton({ action, ...target }: Target & { action: 'Add' | 'Ch
   async function open() {
     if (action === 'Add') return openDialog(<EditDialog {...target} saved={null} />);
 
-    const { rows } = await call('configuration', { stream: stream.stream });
+    const rows = await readObjects(stream.stream);
     const saved = rows.find((row) => row.kind === kind && row.name === name)?.options;
     const Form = action === 'Drop' ? DropDialog : EditDialog;
 

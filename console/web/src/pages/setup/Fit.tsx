@@ -15,6 +15,7 @@ import { Table } from '../../ui/Table';
 import { toastError } from '../../ui/toast';
 import { Status } from '../../ui/values';
 import { ChangeDialog } from './ChangeDialog';
+import { readObjects } from './document';
 
 interface Props {
   stream: Stream;
@@ -26,7 +27,8 @@ const isChanged = (row: TunedRule) => row.old_condition !== row.new_condition ||
 
 /** The dialog expects each rule as it was fitted, so it overwrites no change that a colleague has made since. */
 async function openApplyDialog({ stream: { stream }, next }: Props, changed: TunedRule[]) {
-  const { rows } = await call('configuration', { stream });
+  const objects = await readObjects(stream);
+  const { rows: rules } = await call('rules', { stream });
   const activated = changed.filter((row) => row.new_status === 'active').length;
 
   openDialog(
@@ -38,8 +40,11 @@ async function openApplyDialog({ stream: { stream }, next }: Props, changed: Tun
         kind: 'rule',
         name: row.rule ?? '',
         expect: {
-          ...rows.find(({ kind, name }) => kind === 'rule' && name === row.rule)?.options,
-          condition: row.old_condition ?? '',
+          ...objects.find(({ kind, name }) => kind === 'rule' && name === row.rule)?.options,
+          // The document spells a condition as it was typed, and the fitted one is in its stored form.
+          ...(rules.some(({ rule, condition }) => rule === row.rule && condition === row.old_condition)
+            ? {}
+            : { condition: row.old_condition ?? '' }),
           status: row.old_status ?? '',
         },
         set: { condition: row.new_condition ?? '', status: row.new_status ?? '' },

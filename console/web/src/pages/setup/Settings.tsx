@@ -1,6 +1,5 @@
 // The tab Settings: a stream's thresholds and columns, its life cycle, screen and references, and the deadlines.
 
-import { useRoute } from '../../api/queries';
 import type { Stream } from '../../api/rows';
 import type { Options } from '../../api/setupRows';
 import { NONE } from '../../lib/format';
@@ -9,6 +8,7 @@ import { Empty } from '../../ui/messages';
 import { Panel, Rows } from '../../ui/Panel';
 import { Code } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
+import { useObjects } from './document';
 import { ChangeOrDrop, EditButton } from './Edit';
 import { MissingIndexes, UnmatchedReferences } from './notices';
 import { FIELDS } from './options';
@@ -56,8 +56,8 @@ function Screen({ stream, options }: { stream: Stream; options?: Options }) {
 }
 
 export function LifeCycle({ stream }: { stream: Stream }) {
-  const configuration = useRoute('configuration', { stream: stream.stream });
-  const options = configuration.data?.rows.find(({ kind }) => kind === 'lifecycle')?.options;
+  const { query, objects } = useObjects(stream.stream);
+  const options = objects.find(({ kind }) => kind === 'lifecycle')?.options;
   const target = { stream, kind: 'lifecycle' } as const;
 
   return (
@@ -66,7 +66,7 @@ export function LifeCycle({ stream }: { stream: Stream }) {
       note="which rows are paid, void or drafts"
       tools={options ? <ChangeOrDrop {...target} /> : <EditButton action="Add" {...target} />}
     >
-      <Rows of={configuration}>
+      <Rows of={query}>
         {() =>
           options ? (
             <Values kind="lifecycle" options={options} />
@@ -83,11 +83,11 @@ export function LifeCycle({ stream }: { stream: Stream }) {
 }
 
 export function Settings({ stream }: { stream: Stream }) {
-  const configuration = useRoute('configuration', { stream: stream.stream });
-  const all = (kind: string) => configuration.data?.rows.filter((row) => row.kind === kind) ?? [];
+  const { query, objects } = useObjects(stream.stream);
+  const all = (kind: string) => objects.filter((row) => row.kind === kind);
 
   return (
-    <Rows of={configuration}>
+    <Rows of={query}>
       {() => (
         <>
           <MissingIndexes stream={stream} />
@@ -97,7 +97,7 @@ export function Settings({ stream }: { stream: Stream }) {
               <Panel
                 title="Stream"
                 note={`${stream.table_name}, by ${stream.event_time}`}
-                sql={[configuration]}
+                sql={[query]}
                 tools={<ChangeOrDrop stream={stream} kind="stream" />}
               >
                 <Values kind="stream" options={all('stream')[0]?.options} />
@@ -127,7 +127,7 @@ export function Settings({ stream }: { stream: Stream }) {
                         cell: ({ name, options }) => (
                           <div className="rule">
                             <p>
-                              <strong>{name}</strong> in {options.table_name ?? 'a dropped table'}
+                              <strong>{name}</strong> in {options.table ?? 'a dropped table'}
                             </p>
                             <Code text={options.match ?? ''} />
                           </div>

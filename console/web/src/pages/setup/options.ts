@@ -1,4 +1,4 @@
-// The fields of the forms.  Each key is an argument of the SQL function that creates or alters the object.
+// The fields of the forms.  Each key is an attribute of the stream's document, or an argument of watch().
 
 import type { Kind, Options, TableColumn } from '../../api/setupRows';
 import { capitalise, SEVERITIES, withoutSeparators } from '../../lib/format';
@@ -188,7 +188,7 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
   ],
   deadlines: SEVERITIES.map((key) => ({ key, label: capitalise(key), suggest: lengths })),
   reference: [
-    { key: 'table_name', label: 'Table', required: true, among: (known) => known.tables },
+    { key: 'table', label: 'Table', required: true, among: (known) => known.tables },
     {
       key: 'match',
       label: 'Matching row',
