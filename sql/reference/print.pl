@@ -66,8 +66,7 @@ die "$_ is a function and a view, which would share an anchor\n" foreach grep { 
 
 my @main = map { [ split ' ', $_, 2 ] } split /\n/, slurp('main');
 my @plumbing = split ' ', slurp('plumbing');
-my @superseded = grep { is_superseded($_) } sort(@function_names, keys %view);
-my %is_apart = map { $_ => 1 } @plumbing, @superseded, map { $_->[0] } @main;
+my %is_apart = map { $_ => 1 } @plumbing, map { $_->[0] } @main;
 my @printed_views;
 
 check_names('main or plumbing', keys %is_apart);
@@ -76,9 +75,8 @@ print <<'TEXT';
 # Functions, views and settings
 
 Most work needs only [the main functions and views](#the-main-functions-and-views). Find the others [by task](#by-task),
-or among all [functions](#functions), [views](#views) and [settings](#settings). [Plumbing](#plumbing) and
-[superseded objects](#superseded) are kept apart. All are in the schema `risk_alert`, and [Roles](roles.md) says who may
-use them.
+or among all [functions](#functions), [views](#views) and [settings](#settings). [Plumbing](#plumbing) is kept
+apart. All are in the schema `risk_alert`, and [Roles](roles.md) says who may use them.
 
 These functions, views and settings are the interface. The changelog names each change that can break a program.
 **The extension's tables, and the schema `risk_alert_internal`, are private** and can change with any update. Use a
@@ -107,16 +105,6 @@ print "\n## Plumbing\n\n",
   wrapped('The console, the HTTP API, the sender, and the triggers and rules that risk_alert generates call these. '
 	  . 'You rarely need them yourself.');
 print_object($_) foreach sort @plumbing;
-print "\n## Superseded\n\nThese keep working. In new code, use what their descriptions name.\n";
-print_object($_) foreach @superseded;
-
-# Does the comment of a view, or of each overload of a function, name what supersedes it?
-sub is_superseded
-{
-	my ($name) = @_;
-
-	return !grep { ($_->{comment} // '') !~ /Superseded by/ } $view{$name} ? $view{$name} : @{ $overloads{$name} };
-}
 
 # A file of this folder, without its comments
 sub slurp
@@ -155,7 +143,7 @@ sub print_tasks
 {
 	my %unlisted = map { $_ => 1 } @function_names, keys %view;
 
-	delete @unlisted{ @plumbing, @superseded };
+	delete @unlisted{@plumbing};
 	print "\n## By task\n\n| task | functions | views |\n|---|---|---|\n";
 	foreach my $paragraph (split /\n\n+/, slurp('tasks'))
 	{

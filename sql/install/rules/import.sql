@@ -180,15 +180,15 @@ BEGIN
     x := jsonb_build_object('within', COALESCE(risk_alert_internal._calendar_length(x ->> 'since'),
                                                CASE WHEN risk_alert_internal._first_name(x ->> 'aggregate') = 'first_seen'
                                                     THEN interval '10 years' END)) || x;
-    IF x ->> 'within' IS NULL THEN
-        RAISE null_value_not_allowed USING MESSAGE = format('feature "%s" needs attribute "within"', name);
-    ELSIF risk_alert_internal._portable_feature(present) = x THEN
+    IF risk_alert_internal._portable_feature(present) = x THEN
         RETURN present;
     END IF;
     RETURN risk_alert_internal._feature_definition(risk_alert_internal._checked_feature(s, x, path, caller)) - 'owner';
 EXCEPTION WHEN OTHERS THEN
     IF NOT risk_alert_internal._blames_definition(SQLSTATE) THEN
         RAISE;
+    ELSIF x ->> 'within' IS NULL THEN
+        RAISE invalid_parameter_value USING MESSAGE = format('feature "%s" needs attribute "within"', name);
     END IF;
     -- _apply_definition() checks it again, since it may use a reference or feature that is imported with it
     RETURN (x - '{entity,lookup}'::text[])

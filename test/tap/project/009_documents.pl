@@ -57,11 +57,6 @@ foreach my $member (keys %$attributes)
 is_deeply(\%in_schema, $attributes, 'doc/rules.schema.json has the attributes that import_rules() takes');
 $node->stop;
 
-my $superseded = join('|', ($printed =~ /^## Superseded\n(.*)/ms)[0] =~ /^### (.*)$/mg);
-my @guides = grep { !m{^doc/(?:exact/|reference)} } @pages;
-like('configure', qr/^(?:$superseded)$/, 'the reference keeps superseded objects apart');
-is(join(' ', grep { slurp_file($_) =~ /(?:`|risk_alert\.)(?:$superseded)\b/ } @guides), '', '  and no guide leads to them');
-
 # ---- findings ----
 
 # A pattern for an SQL expression that yields one of these words: a literal, or a CASE

@@ -45,7 +45,8 @@ foreach my $change (@changed_defaults)
 	$applied{$change} = 1 if $released =~ s/("name": "\Q$name\E"${place}[^}\n]*"default": )"\Q$old\E"/$1"$new"/g;
 }
 # The changelog must name each of these, with its successor
-$released =~ s/^.*"name": "$_", "columns".*\n//m or die "$version has no $_" foreach qw(recheck rule_firings rule_impact rule_performance);
+$released =~ s/^.*"name": "$_", "columns".*\n//m or die "$version has no $_"
+  foreach qw(configuration configure recheck rule_firings rule_impact rule_performance);
 $released =~ s/^.*"name": "resolve", .*"name": "gid".*\n//m or die "$version has no resolve(gid)";
 is(join("\n", incompatibilities($released, $today)), '', "the interface is compatible with that of $version");
 is(join(' ', map { $_->[0] } grep { !$applied{$_} } @changed_defaults), '', 'each changed default is that of the release');
