@@ -50,8 +50,8 @@ function fromText(key: string, text: string): unknown {
   if (NUMBERS.includes(key) && Number.isFinite(Number(text))) return Number(text);
   if (BOOLEANS.includes(key)) return text === 'true';
   if (key !== 'entities') return text;
-  return (text.match(/"(?:\\.|[^"])*"|[^\s,{}]+/g) ?? []).map((part): unknown =>
-    part.startsWith('"') ? JSON.parse(part) : part,
+  return (text.match(/"(?:\\.|[^"])*"|[^\s,{}]+/g) ?? []).map((part) =>
+    part.startsWith('"') ? (JSON.parse(part) as string) : part,
   );
 }
 
