@@ -68,7 +68,7 @@ interface Props {
 
 export function OptionFields({ table, fields, values, onChange }: Props) {
   const columns = useRoute('table_columns', { table_name: table });
-  const tables = useRoute('tables', fields.some(({ key }) => key === 'table_name') ? {} : null);
+  const tables = useRoute('tables', fields.some(({ key }) => key === 'table') ? {} : null);
   const { streams } = useViewer();
   const own = streams.find((stream) => stream.table_name === table);
   const known = {
