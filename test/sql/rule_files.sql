@@ -102,6 +102,38 @@ SELECT import_rules('rf_refunds', $${"event_time": "at", "amount": "cents", "pai
 INSERT INTO rf_refunds (id, card, cents, status) VALUES (1, 1, 60, 'sent'), (2, 1, -10, 'sent'), (3, 1, 20, 'sent'), (4, 1, -30, 'new');
 SELECT name, limit_left(stream, name, '{"card": 1}') FROM limits WHERE stream = 'rf_refunds' ORDER BY 1;
 
+-- An export has the filter of a feature once, however it was typed
+SET timezone = 'Asia/Tokyo';
+SELECT create_feature('rf_refunds', 'f1', 'card', $$max(greatest(at, '2020-01-01')) FILTER (WHERE cents>1)$$, '1 day'),
+       create_feature('rf_refunds', 'f2', 'card', $$sum(cents) FILTER (WHERE at>'2020-01-01')$$, '1 day');
+RESET timezone;
+SELECT create_feature('rf_refunds', n, 'card', 'sum(cents) FILTER (WHERE cents>1)', '1 day') FROM unnest('{f3,f4}'::text[]) n;
+SELECT alter_feature('rf_refunds', 'f3', filter => 'cents>1'), alter_feature('rf_refunds', 'f4', aggregate => 'sum(cents)');
+SELECT f ->> 'aggregate', f ->> 'filter' FROM jsonb_array_elements(stream_rules('rf_refunds') -> 'features') f;
+
+-- The rule of warn_at replaces no other
+SELECT create_rule('rf_refunds', 'two:warning', 'cents > 1000', decision => 'deny');
+SELECT alter_limit('rf_refunds', 'two', warn_at => 0.5);
+SELECT import_rules('rf_refunds', jsonb_set(stream_rules('rf_refunds'), '{limits,2,warn_at}', '0.5'));
+
+-- A period is not a column, so a restore does not rename it
+ALTER TABLE rf_refunds ADD day int;
+SELECT alter_limit('rf_refunds', 'two', since => 'day');
+SELECT version AS daily FROM streams WHERE stream = 'rf_refunds' \gset
+SELECT alter_limit('rf_refunds', 'two', maximum => 3);
+ALTER TABLE rf_refunds RENAME day TO weekday;
+SELECT restore_rule_set('rf_refunds', :daily) > :daily;
+SELECT since, maximum FROM limits WHERE (stream, name) = ('rf_refunds', 'two');
+
+-- A limit still leaves out the denied rows after their column is renamed, and the screen no longer marks it
+ALTER TABLE rf RENAME decision TO verdict;
+BEGIN;
+SELECT drop_screen('rf');
+SELECT add_screen('rf') IS NOT NULL;
+SELECT alter_limit('rf', 'daily', maximum => 2000);
+SELECT filter LIKE '%verdict%' FROM features WHERE (stream, feature) = ('rf', 'daily');
+ROLLBACK;
+
 SELECT unwatch('rf', force => true), unwatch('rf_refunds', force => true), drop_list('rf_bad');
 DELETE FROM risk_alert.proposal WHERE stream = 'rf';
 DROP TABLE rf, rf_cards, rf_refunds;

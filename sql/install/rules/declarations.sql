@@ -50,11 +50,17 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._store_declarations(int, jsonb, regrole) IS
     'internal: stores the limits and sanctions checks of a definition';
 
-CREATE FUNCTION risk_alert_internal._expression_arguments(member text) RETURNS text[]
+-- The "since" and "zone" of a limit can also be words, so its arguments must be given.
+CREATE FUNCTION risk_alert_internal._expression_arguments(member text, arguments jsonb DEFAULT '{}') RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
-    RETURN CASE member WHEN 'limits' THEN '{entity,amount,maximum,since,zone,anchor,filter}'::text[]
-                       ELSE '{party,birth_date,country,identifier,free_text,iban,bic,address}' END;
-COMMENT ON FUNCTION risk_alert_internal._expression_arguments(text) IS 'internal: the arguments of a declaration that can be expressions';
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE member WHEN 'limits' THEN array_remove(ARRAY[
+                           'entity', 'amount', 'maximum', 'anchor', 'filter', CASE WHEN arguments ? 'within' THEN 'since' END,
+                           CASE WHEN NOT risk_alert_internal._is_zone_name(arguments ->> 'zone') THEN 'zone' END], NULL)
+                       ELSE '{party,birth_date,country,identifier,free_text,iban,bic,address}' END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._expression_arguments(text, jsonb) IS 'internal: the arguments of a declaration that can be expressions';
 
 CREATE FUNCTION risk_alert_internal._declared_expressions(of_stream int)
     RETURNS TABLE (declaration_id int, owner oid, argument text, expression text)
@@ -62,9 +68,8 @@ CREATE FUNCTION risk_alert_internal._declared_expressions(of_stream int)
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT d.declaration_id, d.owner::oid, a, d.arguments ->> a
-      FROM risk_alert.declaration d, unnest(risk_alert_internal._expression_arguments(d.member)) a
+      FROM risk_alert.declaration d, unnest(risk_alert_internal._expression_arguments(d.member, d.arguments)) a
      WHERE d.stream_id = of_stream AND jsonb_typeof(d.arguments -> a) = 'string' AND d.arguments ->> a <> ''
-       AND CASE a WHEN 'since' THEN d.arguments ? 'within' WHEN 'zone' THEN NOT risk_alert_internal._is_zone_name(d.arguments ->> a) ELSE true END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._declared_expressions(int) IS 'internal: the expressions in a stream''s declarations, for renames';
 

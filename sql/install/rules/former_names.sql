@@ -177,7 +177,7 @@ BEGIN
                            risk_alert_internal._translate_attributes(o, '{entity}', plain, labels),
                            '{condition,former_condition,reason}', with_features, labels)
                        WHEN 'features' THEN risk_alert_internal._translate_feature(o, s, refs, since, features, labels)
-                       ELSE risk_alert_internal._translate_attributes(o, risk_alert_internal._expression_arguments(kind), plain, labels)
+                       ELSE risk_alert_internal._translate_attributes(o, risk_alert_internal._expression_arguments(kind, o), plain, labels)
                        END ORDER BY n) AS objects
               FROM unnest('{references,features,models,rules,limits,sanctions}'::text[]) kind,
                    jsonb_array_elements(v.definition -> kind) WITH ORDINALITY e (o, n)

@@ -123,8 +123,8 @@ BEGIN
             PERFORM risk_alert_internal._refuse(stream_name, format('%s "%s"', x.kind, btrim(x.o ->> 'name', '"')), SQLSTATE, SQLERRM, detail, hint);
         END;
     END LOOP;
-    PERFORM risk_alert_internal._check_names('rule', ARRAY(SELECT o ->> 'name' FROM unnest('{limits,rules}'::text[]) m,
-                                                                                    jsonb_array_elements(rules -> m) o), 10000);
+    PERFORM risk_alert_internal._check_names('rule', risk_alert_internal._generated_for_limits(rules)
+                                                     || ARRAY(SELECT o ->> 'name' FROM jsonb_array_elements(rules -> 'rules') o), 10000);
     PERFORM risk_alert_internal._check_names('model', ARRAY(SELECT format('%s@%s', m ->> 'name', m ->> attribute)
                                                               FROM jsonb_array_elements(rules -> 'models') m), 32)
        FROM unnest('{version,status}'::text[]) attribute;

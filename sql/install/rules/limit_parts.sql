@@ -246,9 +246,10 @@ CREATE FUNCTION risk_alert_internal._renew_limits(s risk_alert.stream, caller re
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF EXISTS (SELECT FROM risk_alert.declaration d
-                WHERE (d.stream_id, d.member) = (s.stream_id, 'limits')
-                  AND d.context IS DISTINCT FROM risk_alert_internal._limit_context(s, d.context)) THEN
+    -- most limits have the same context, so compute it once for all of them
+    IF EXISTS (SELECT FROM (SELECT DISTINCT t.context FROM risk_alert.declaration t
+                             WHERE (t.stream_id, t.member) = (s.stream_id, 'limits') OFFSET 0) d
+                WHERE d.context IS DISTINCT FROM risk_alert_internal._limit_context(s, d.context)) THEN
         PERFORM risk_alert_internal._put_definition(
             s.name, risk_alert_internal._without_limit_parts(risk_alert_internal._definition(s.stream_id)), caller);
         PERFORM risk_alert_internal._store_limit_contexts(s, true);

@@ -189,6 +189,7 @@ DECLARE
     limit_name CONSTANT text := given ->> 'name';
     s risk_alert.stream;
     checked jsonb := '{}';
+    taken text;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,name', stream_name, limit_name);
     given := jsonb_strip_nulls(given || jsonb_build_object('within', risk_alert_internal._interval_text(window_length)));
@@ -197,12 +198,6 @@ BEGIN
     IF is_new THEN
         PERFORM risk_alert_internal._not_null('status', given ->> 'status');
         PERFORM risk_alert_internal._check_new_name('rule', limit_name);
-        IF risk_alert_internal._definition(s.stream_id) @? format('$.*[*] ? (@.name == %s)', to_jsonb(limit_name))::jsonpath THEN
-            RAISE duplicate_object USING
-                MESSAGE = format('stream "%s" has an object named "%s" already', s.name, limit_name),
-                DETAIL = 'A limit is a feature and a rule of that name.',
-                HINT = 'Change it with risk_alert.alter_limit(), or choose another name.';
-        END IF;
     ELSE
         -- a calendar period replaces the length of the window, and a window that loses its period keeps that length
         checked := risk_alert_internal._find_limit(s, limit_name);
@@ -210,6 +205,16 @@ BEGIN
                         WHEN given ? 'since' AND checked ->> 'since' !~ '^(ever|payment)( in |$)'
                         THEN checked || jsonb_build_object('within', (risk_alert_internal._limit_window(checked)).within)
                         ELSE checked END;
+    END IF;
+    SELECT n INTO taken FROM unnest(risk_alert_internal._generated_for_limit(given)) n
+     WHERE (is_new OR n <> ALL (risk_alert_internal._generated_for_limit(checked)))
+       AND risk_alert_internal._definition(s.stream_id) @? format('$.*[*] ? (@.name == %s)', to_jsonb(n))::jsonpath;
+    IF FOUND THEN
+        RAISE duplicate_object USING
+            MESSAGE = format('stream "%s" has an object named "%s" already', s.name, taken),
+            DETAIL = CASE taken WHEN limit_name THEN 'A limit is a feature and a rule of that name.' ELSE 'warn_at needs a rule of that name.' END,
+            HINT = CASE taken WHEN limit_name THEN 'Change it with risk_alert.alter_limit(), or choose another name.'
+                              ELSE 'Create that object under another name, and drop it.' END;
     END IF;
     checked := risk_alert_internal._checked_limit(s, checked || given, search_path, caller);
     PERFORM risk_alert_internal._put_limit(s, checked, given ->> 'status', caller);

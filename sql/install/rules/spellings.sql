@@ -50,10 +50,23 @@ CREATE FUNCTION risk_alert_internal._note_spellings(of_stream int, canonical jso
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    pair CONSTANT jsonb := jsonb_build_object('aggregate', canonical -> 'aggregate', 'filter', canonical -> 'filter');
 BEGIN
+    -- A feature's aggregate can contain its filter, so their spellings are kept or dropped together.  Otherwise an export could
+    -- have the filter twice, or not at all.
+    IF canonical ? 'aggregate' AND COALESCE(typed ->> 'aggregate', typed ->> 'filter') IS NOT NULL THEN
+        typed := pair || jsonb_strip_nulls(typed);
+        IF typed ->> 'filter' <> '' AND typed ->> 'aggregate' ~* 'filter'
+           OR NOT risk_alert_internal._reads_alike(concat(pair ->> 'aggregate', ' ', pair ->> 'filter'),
+                                                   concat(typed ->> 'aggregate', ' ', typed ->> 'filter')) THEN
+            typed := typed || pair;
+        END IF;
+    END IF;
     WITH given AS (
         SELECT risk_alert_internal._spelling_digest(canonical, a.key) AS digest, a.value,
-               a.value <> canonical ->> a.key AND risk_alert_internal._reads_alike(canonical ->> a.key, a.value) AS is_kept
+               a.value <> canonical ->> a.key
+               AND (canonical ? 'aggregate' AND pair ? a.key OR risk_alert_internal._reads_alike(canonical ->> a.key, a.value)) AS is_kept
           FROM jsonb_each_text(typed) a
          WHERE a.key <> 'name' AND (a.key <> 'table' OR canonical ->> 'table' IN (a.value, 'public.' || a.value))
            AND jsonb_typeof(typed -> a.key) = 'string' AND jsonb_typeof(canonical -> a.key) = 'string'

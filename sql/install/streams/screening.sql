@@ -119,6 +119,10 @@ DECLARE
     fullname text;
     any_dropped bool := false;
 BEGIN
+    -- Limits may go on reading the columns that this screen has marked.  A rename leaves the old names in their context.
+    UPDATE risk_alert.declaration d SET context = d.context || jsonb_build_object('decision', m.decision, 'marks', m.columns)
+      FROM risk_alert.stream s, risk_alert_internal._denial_marks(s) m
+     WHERE s.relation = $1 AND d.stream_id = s.stream_id AND d.context ? 'marks' AND m.decision IS NOT NULL;
     FOR t IN SELECT * FROM risk_alert_internal._screens(relation) LOOP
         fullname := risk_alert_internal._qualified(t.on_table);
         EXECUTE pg_catalog.format('DROP TRIGGER %I ON %s', t.trigger, fullname);
