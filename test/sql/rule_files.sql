@@ -46,6 +46,12 @@ SELECT action, kind, name FROM plan_rules('rf', :'file');
 SELECT import_rules('rf', jsonb_set(jsonb_set(:'file', '{limits,0,maximum}', '300'), '{screen,on_failure}', '"closed"'));
 SELECT import_rules('rf', :'file');
 
+-- Nor is a change that the same role has made through an export
+BEGIN;
+SELECT import_rules('rf', jsonb_set(stream_rules('rf'), '{limits,0,maximum}', '200'));
+SELECT import_rules('rf', :'file');
+ROLLBACK;
+
 -- A hand-written file does not drop a limit, the life cycle or the screen by leaving them out; an edited export does
 SELECT import_rules('rf', :'file'::jsonb - 'limits');
 SELECT import_rules('rf', :'file'::jsonb - 'void');

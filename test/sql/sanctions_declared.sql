@@ -82,7 +82,7 @@ SELECT format('SELECT import_rules(''sd_copy'', %L, overwrite => true)', sd_file
 \set ECHO all
 
 -- a check of stored customers
-SELECT FROM import_rules('sd_copy', '{"sanctions": [{"party": "name", "customers": true, "decision": "review", "name": "Own"}]}', overwrite => true);
+SELECT FROM import_rules('sd_copy', '{"features": [], "rules": [], "sanctions": [{"party": "name", "customers": true, "decision": "review", "name": "Own"}]}', overwrite => true);
 SELECT sd_file('sd_copy') -> 'sanctions', string_agg(concat_ws(' ', rule, decision, entity), ', ' ORDER BY rule COLLATE "C") FROM rules WHERE stream = 'sd_copy';
 
 SELECT FROM drain();

@@ -240,16 +240,16 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._imported(risk_alert.stream, jsonb, jsonb, text, regrole) IS
     'internal: the definition that an imported document means';
 
--- Applies the settings of a document that are not part of a rule set.
+-- Applies the settings of a document that are not part of a rule set.  Versions do not record them, so one that the document
+-- lacks stays: its author may not have seen it.
 CREATE FUNCTION risk_alert_internal._import_settings(s risk_alert.stream, rules jsonb, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     o CONSTANT risk_alert.stream_option := (SELECT t FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id);
-    absent CONSTANT text := CASE WHEN rules ? 'event_time' THEN '' END;
-    set_later CONSTANT text := NULLIF(COALESCE(rules ->> 'set_later', absent), COALESCE(risk_alert_internal._column_list(o.set_later), ''));
-    payload CONSTANT text := NULLIF(COALESCE(rules ->> 'payload', absent), COALESCE(quote_ident(o.payload), ''));
+    set_later CONSTANT text := NULLIF(rules ->> 'set_later', COALESCE(risk_alert_internal._column_list(o.set_later), ''));
+    payload CONSTANT text := NULLIF(rules ->> 'payload', COALESCE(quote_ident(o.payload), ''));
     is_moved CONSTANT bool := risk_alert_internal._columns(s.relation, rules ->> 'event_time') <> ARRAY[s.event_time]
                               OR risk_alert_internal._columns(s.relation, rules ->> 'key') <> s.key;
 BEGIN
@@ -325,7 +325,7 @@ BEGIN
 
     version := (risk_alert_internal._find_stream(stream_name)).version;
     UPDATE risk_alert.rule_set v SET imported = jsonb_build_object('by', pg_get_userbyid(caller), 'based_on', seen.based_on)
-     WHERE (v.stream_id, v.version) = (s.stream_id, _import_rules.version);
+     WHERE (v.stream_id, v.version) = (s.stream_id, _import_rules.version) AND v.imported -> 'based_on' IS DISTINCT FROM 'null';
     after := risk_alert_internal._document(risk_alert_internal._whole_definition(s));
     PERFORM risk_alert_internal._note_spellings(s.stream_id, after, rules);
     PERFORM risk_alert_internal._note_spellings(s.stream_id, c.object, CASE WHEN c.object ? 'aggregate' THEN '{"filter": ""}' || t.object ELSE t.object END)

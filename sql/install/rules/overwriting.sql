@@ -14,8 +14,8 @@ COMMENT ON FUNCTION risk_alert_internal._before_others(risk_alert.stream, bigint
 -- Returns the latest version that the author of a file has seen, or NULL for the present state.
 --
 -- If the file was exported from this stream, as "based_on" shows, that is the exported version ("is_base"), or the caller's later
--- import of a file from the same export.  Any other file continues the latest import of such a file, or the caller's own.  If
--- there was none, the author has seen what the caller did.
+-- import of a file from the same export.  Any other file continues the latest import of such a file.  If there was none,
+-- the author has seen what the caller did.
 CREATE FUNCTION risk_alert_internal._seen_by_file(s risk_alert.stream, INOUT based_on text, present jsonb, caller regrole,
                                                   OUT version bigint, OUT is_base bool)
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -33,7 +33,7 @@ BEGIN
     based_on := CASE WHEN base IS NOT NULL THEN based_on END;
     SELECT GREATEST(base, max(v.version)) INTO version FROM risk_alert.rule_set v
      WHERE v.stream_id = s.stream_id
-       AND CASE WHEN base IS NULL THEN v.imported ->> 'by' = role OR v.imported -> 'based_on' = 'null'
+       AND CASE WHEN base IS NULL THEN v.imported -> 'based_on' = 'null'
                 ELSE v.imported = jsonb_build_object('by', role, 'based_on', based_on) END;
     is_base := COALESCE(version = base, false);
     version := COALESCE(version, risk_alert_internal._before_others(s, 1, caller));

@@ -58,7 +58,6 @@ CREATE FUNCTION risk_alert_internal._describe_decisions(stream text, rules jsonb
 AS $$
 DECLARE
     s CONSTANT risk_alert.streams := (SELECT t FROM risk_alert.streams t WHERE t.stream = $1);
-    present CONSTANT jsonb := risk_alert.stream_rules(stream);
     since timestamptz;
     change text;
     pairs jsonb;
@@ -71,7 +70,7 @@ BEGIN
     END IF;
 
     -- a tried change cannot set the columns that are set later
-    change := format('SELECT risk_alert.import_rules(%L, %L, true)', stream, rules || jsonb_build_object('set_later', present -> 'set_later'));
+    change := format('SELECT risk_alert.import_rules(%L, %L, true)', stream, rules - 'set_later');
     PERFORM set_config('search_path', path, true);
     pairs := (SELECT pg_catalog.jsonb_agg(c) FROM risk_alert_internal._compare_decisions(stream, change, since, NULL) c);
     PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
