@@ -72,9 +72,9 @@ my %special = (
 	column_values => { table_name => 'public.payments', column_name => 'amount' },
 	table_columns => { table_name => 'public.payments' },
 	trust_party => { value => '44' },
-	try_limit => { stream => 'orders',
-		rules => '{"features": [], "rules": [], "limits": [{"name": "few", "entity": "id", "within": "1 day", "maximum": 3}]}' },
-	unwatch => { stream => 'visits' },
+	try_limit => { stream => 'visits',
+		rules => '{"features": [], "rules": [], "limits": [{"name": "few", "entity": "id", "within": "1 day", "maximum": 3, "status": "shadow"}]}' },
+	unwatch => { stream => 'spare' },
 	waiting_payments => { stream => undef, alert_ids => undef },
 	watch => { table_name => 'visits', event_time => 'at', entity => undef },
 	withdraw_clearances => { clearances => [ { name => 'Ann' } ] });
@@ -96,7 +96,9 @@ foreach my $db (qw(postgres twin))
 	$node->safe_psql($db, qq{
 ALTER TABLE payments ADD fraud bool;
 CREATE TABLE visits (id int PRIMARY KEY, at date);
-GRANT SELECT, TRIGGER ON payments, visits TO reader, admin, analyst, author;
+CREATE TABLE spare (LIKE visits INCLUDING ALL);
+SELECT risk_alert.watch('spare', 'at');
+GRANT SELECT, TRIGGER ON payments, visits, spare TO reader, admin, analyst, author;
 SELECT risk_alert.alter_stream('payments', entity => 'card_id', amount => 'amount', label => 'fraud');
 SELECT risk_alert.set_deadline('medium', '1 day');
 SELECT risk_alert.create_list('blocked');
