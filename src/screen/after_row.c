@@ -99,6 +99,7 @@ typedef struct Change
 								 * reads */
 	bool		raises_number;	/* true if raises_rule, and that rule reads a changed numeric
 								 * column */
+	bool		cuts_refund;	/* true if an UPDATE takes back room that a refund has made */
 	RaAlertDraft *draft;		/* for identify_alert() */
 	RaEntityId *announced;		/* these two are for announce() */
 	SubTransactionId subxact;
@@ -221,6 +222,8 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		else if (transition->limit_alert == NULL && may_exceed_shared(&change, transition))
 			transition->limit_alert = check_limits(&change, op, old, transition);
 	}
+	if (change.cuts_refund && transition->limit_alert == NULL)
+		transition->limit_alert = "a refund that had made room under a limit was taken back";
 	if (old == NULL)
 		ra_review_take_key(stream_id, rel, row, decided != NULL, transition);
 	if (decided != NULL)
@@ -716,9 +719,11 @@ measure_rows(Change *change)
 
 	for (const RaRule *rule = rs->rules; changed != NULL && rule < rs->rules + rs->nrules; rule++)
 	{
-		if (ra_update_raises(rs, rule, changed,
-							 &(RaMeasured) {&change->rows[0], change->ids[0], change->measures[0]},
-							 &(RaMeasured) {&change->rows[1], change->ids[1], change->measures[1]}))
+		RaMeasured	old = {&change->rows[0], change->ids[0], change->measures[0]};
+		RaMeasured	new = {&change->rows[1], change->ids[1], change->measures[1]};
+
+		change->cuts_refund |= rule->is_limit && ra_rule_is_screened(rule) && ra_update_cuts_refund(rs, rule, &old, &new);
+		if (ra_update_raises(rs, rule, changed, &old, &new))
 		{
 			*(rule->is_limit ? &change->raises_limit : &change->raises_rule) = true;
 			if (rule->is_limit && bms_overlap(rule->limit.amount_columns, changed) && change->rows[1].timed &&

@@ -108,6 +108,36 @@ SELECT import_rules('rf_refunds', $${"event_time": "at", "amount": "cents", "pai
 INSERT INTO rf_refunds (id, card, cents, status) VALUES (1, 1, 60, 'sent'), (2, 1, -10, 'sent'), (3, 1, 20, 'sent'), (4, 1, -30, 'new');
 SELECT name, limit_left(stream, name, '{"card": 1}') FROM limits WHERE stream = 'rf_refunds' ORDER BY 1;
 
+-- Voiding a paid refund raises an alert, unlike voiding an open one
+SELECT FROM set_lifecycle('rf_refunds', paid => $$status = 'sent'$$, void => $$status = 'failed'$$);
+UPDATE rf_refunds SET status = 'failed' WHERE id IN (2, 4);
+SELECT FROM drain();
+SELECT event_key, reasons FROM alerts WHERE stream = 'rf_refunds';
+
+-- One transaction can import twice, as a tool does that runs all pending migrations at once
+BEGIN;
+SELECT FROM import_rules('rf_refunds', jsonb_set(stream_rules('rf_refunds') - 'based_on', '{limits,0,maximum}', '110'));
+SELECT FROM import_rules('rf_refunds', jsonb_set(stream_rules('rf_refunds') - 'based_on', '{limits,0,maximum}', '120'));
+COMMIT;
+
+-- A file needs units, and does not end overrides by accident
+SELECT import_rules('rf_refunds', jsonb_set(stream_rules('rf_refunds'), '{limits,0,within}', '"24"'));
+BEGIN;
+SELECT FROM override_limit('rf_refunds', 'gross', '{"card": 1}', 5, now() + interval '1 day', 'stolen');
+SELECT import_rules('rf_refunds', jsonb_set(stream_rules('rf_refunds'), '{limits,0,entity}', '"id"'));
+ROLLBACK;
+
+-- A limit's event time does not get the session's local time as its default, neither before nor afterwards
+CREATE TABLE rf_local (id int PRIMARY KEY, at timestamp DEFAULT now(), seen timestamp);
+CREATE INDEX ON rf_local (id, at);
+\set file '{"event_time": "at", "limits": [{"name": "x", "entity": "id", "within": "1 day", "maximum": 5}]}'
+SELECT FROM import_rules('rf_local', :'file');
+ALTER TABLE rf_local ALTER at SET DEFAULT timezone('UTC', now()), ALTER seen SET DEFAULT now();
+SELECT FROM import_rules('rf_local', :'file');
+ALTER TABLE rf_local ALTER at SET DEFAULT CURRENT_TIMESTAMP(6);
+SELECT FROM unwatch('rf_local', force => true);
+DROP TABLE rf_local;
+
 -- An export has the filter of a feature once, however it was typed
 SET timezone = 'Asia/Tokyo';
 SELECT create_feature('rf_refunds', 'f1', 'card', $$max(greatest(at, '2020-01-01')) FILTER (WHERE cents>1)$$, '1 day'),

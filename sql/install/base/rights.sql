@@ -31,7 +31,7 @@ DECLARE
      'watch() unwatch() alter_stream() _watch() _unwatch() _alter_stream() set_lifecycle() _set_lifecycle()
       screen() add_screen() alter_screen() drop_screen() _add_screen() _alter_screen() _drop_screen()
       create_limit() alter_limit() drop_limit() _change_limit() _drop_limit()
-      _enforce_limit() _try_limit() _refuse_limit() _try_paid() _trial_query() _query_within()
+      _enforce_limit() _try_limit() _has_local_default() _refuse_limit() _try_paid() _trial_query() _query_within()
       create_reference() drop_reference() _create_reference() _drop_reference()
       alter_reference() _alter_reference()
       create_feature() alter_feature() drop_feature()
@@ -317,6 +317,7 @@ DECLARE
       rule_set alert alert_event alert_change fence once alert_range
       refused_event refused_event_refused_id_seq snooze snooze_snooze_id_seq alert_deadline
       clearance clearance_clearance_id_seq
+      declaration declaration_declaration_id_seq spelling
       stream_option reference reference_reference_id_seq rescore timer cluster_stream
       proposal proposal_proposal_id_seq model model_model_id_seq model_file
       stream_stream_id_seq feature_feature_id_seq rule_rule_id_seq list_list_id_seq

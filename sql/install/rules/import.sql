@@ -39,6 +39,10 @@ BEGIN
             RAISE invalid_parameter_value USING
                 MESSAGE = format('attribute "%s" of %s must be a JSON %s', a.name, what, a.type),
                 DETAIL = format('It is %s.', left(object ->> a.name, 100));
+        ELSIF a.name = ANY ('{within,delay,wait,suppress,label_delay,review_within}') AND object ->> a.name ~ '^\s*0*[1-9][0-9.]*\s*$' THEN
+            RAISE invalid_parameter_value USING
+                MESSAGE = format('attribute "%s" of %s has no unit', a.name, what),
+                HINT = format('Write for example "%s hours".', btrim(object ->> a.name));
         END IF;
     END LOOP;
 END
@@ -301,6 +305,7 @@ DECLARE
     s risk_alert.stream := risk_alert_internal._lock_stream(stream_name);
     before CONSTANT jsonb := risk_alert_internal._whole_definition(s);
     binding CONSTANT text[] := risk_alert_internal._binding_rules(s.stream_id);
+    overridden CONSTANT text[] := risk_alert_internal._overridden_limits(s.name);
     seen CONSTANT record := risk_alert_internal._seen_by_file(s, rules ->> 'based_on', before, caller);
     sum name;
     after jsonb;
@@ -321,6 +326,7 @@ BEGIN
     IF overwrite IS NOT TRUE THEN
         PERFORM risk_alert_internal._refuse_unseen(s, seen.version, before);
         PERFORM risk_alert_internal._refuse_switching_off(s, binding, CASE WHEN rules ? 'event_time' THEN before END) WHERE NOT seen.is_base;
+        PERFORM risk_alert_internal._refuse_ending_overrides(s, overridden);
     END IF;
 
     version := (risk_alert_internal._find_stream(stream_name)).version;
@@ -375,7 +381,8 @@ BEGIN
         EXCEPTION WHEN invalid_object_definition THEN
             GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
             RAISE invalid_object_definition USING MESSAGE = SQLERRM, DETAIL = detail,
-                HINT = 'If the limit is right as it is, pass overwrite => true. Otherwise correct the file to match this: ' || hint;
+                HINT = CASE WHEN hint LIKE 'ALTER TABLE %' THEN regexp_replace(hint, '; SELECT risk_alert[.]create_limit.*', '')
+                            ELSE 'If the limit is right as it is, pass overwrite => true. Otherwise correct the file to match this: ' || hint END;
         END;
     END LOOP;
     RETURN result.version;

@@ -43,7 +43,8 @@ COMMENT ON FUNCTION risk_alert_internal._seen_by_file(risk_alert.stream, text, j
     'internal: the version on which the author of a file has built';
 
 -- Fails if an attribute has changed between version "seen" and the definition "before", and has now been changed again.
--- Dropping what was retired meanwhile undoes nothing.
+-- Leaving a rule switched off that was retired meanwhile undoes nothing.  An author who has seen the version that this
+-- transaction is making has seen everything.
 CREATE FUNCTION risk_alert_internal._refuse_unseen(s risk_alert.stream, seen bigint, before jsonb) RETURNS void
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -54,7 +55,8 @@ BEGIN
     SELECT string_agg(DISTINCT CASE WHEN u.kind = 'screen' THEN 'the screen' ELSE format('%s "%s"', u.kind, u.name) END, ', ') INTO undone
       FROM risk_alert_internal._differences(risk_alert_internal._version(s.name, seen), before) u
       JOIN risk_alert_internal._differences(before, risk_alert_internal._whole_definition(s)) a USING (kind, name, attribute)
-     WHERE u.attribute NOT LIKE '%owner' AND (u.new, a.new) IS DISTINCT FROM ('retired', NULL);
+     WHERE u.attribute NOT LIKE '%owner' AND (u.new IS DISTINCT FROM 'retired' OR a.new = 'active')
+       AND NOT EXISTS (SELECT FROM risk_alert.rule_set v WHERE (v.stream_id, v.version) = (s.stream_id, seen) AND v.definition IS NULL);
     IF undone IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('the rule set would undo changes of stream "%s" that its author has not seen', s.name),
@@ -112,3 +114,34 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse_switching_off(risk_alert.stream, text[], jsonb) IS
     'internal: refuses a rule set that has removed a limit, a sanctions check, the life cycle or the screen';
+
+CREATE FUNCTION risk_alert_internal._overridden_limits(stream_name text) RETURNS text[]
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+    SELECT array_agg(DISTINCT a.name) FROM risk_alert.party_actions a
+     WHERE (a.action, a.stream, a.state) = ('limit', stream_name, 'active') AND a.maximum IS NOT NULL
+$$;
+COMMENT ON FUNCTION risk_alert_internal._overridden_limits(text) IS 'internal: the limits of a stream for which a customer has another maximum';
+
+-- Fails if one of the limits in "overridden" still exists, but has lost its overrides by getting another entity.
+CREATE FUNCTION risk_alert_internal._refuse_ending_overrides(s risk_alert.stream, overridden text[]) RETURNS void
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    ended CONSTANT text := (SELECT min(r.name) FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.name = ANY (overridden)
+                               AND r.name <> ALL (COALESCE(risk_alert_internal._overridden_limits(s.name), '{}')));
+BEGIN
+    IF ended IS NOT NULL THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('the rule set would end the overrides of limit "%s"', ended),
+            DETAIL = 'The limit gets another entity, so the maximums of single customers would no longer apply.',
+            HINT = format('SELECT * FROM risk_alert.party_actions WHERE (stream, name, state) = (%L, %L, ''active'') '
+                          '-- then pass overwrite => true, and give them again', s.name, ended);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._refuse_ending_overrides(risk_alert.stream, text[]) IS
+    'internal: refuses a rule set that has ended the overrides of a limit';

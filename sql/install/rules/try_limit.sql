@@ -1,6 +1,19 @@
 -- create_limit() tries a new limit on the latest rows, and says what it makes of them.  The queries run with the caller's
 -- privileges, who has just written their expressions.
 
+CREATE FUNCTION risk_alert_internal._has_local_default(relation regclass, column_name text) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (
+        SELECT FROM pg_attribute a JOIN pg_attrdef d ON (d.adrelid, d.adnum) = (a.attrelid, a.attnum)
+         WHERE (a.attrelid, a.attname, a.atttypid) = (relation, column_name, 'timestamp'::regtype)
+           AND pg_get_expr(d.adbin, d.adrelid)
+               ~* '^[(]*((now|(clock|statement|transaction)_timestamp)[(][)]|(current_timestamp|localtimestamp)([(][0-6][)])?)([)]::[^)]*[)]?[a-z ]*)?$')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._has_local_default(regclass, text) IS
+    'internal: is a column''s default the present in the session''s time zone?';
+
 CREATE FUNCTION risk_alert_internal._query_within(query text, ms int) RETURNS jsonb
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_within';
 COMMENT ON FUNCTION risk_alert_internal._query_within(text, int) IS 'internal: the jsonb value of a query; NULL if it fails or takes longer';
@@ -111,11 +124,7 @@ BEGIN
                 'Payments from sessions in different zones would fall into different windows.',
                 format('ALTER TABLE %s ALTER %I SET DEFAULT timezone(''UTC'', now())', s.table_name, s.event_time), '{}', NULL)
        FROM risk_alert.streams s
-       JOIN pg_attribute a ON (a.attrelid, a.attname) = (risk_alert_internal._table_of(s.stream), s.event_time)
-       JOIN pg_attrdef d ON (d.adrelid, d.adnum) = (a.attrelid, a.attnum)
-      WHERE s.stream = l.stream AND a.atttypid = 'timestamp'::regtype
-        AND pg_get_expr(d.adbin, d.adrelid)
-            ~* '^[(]*((now|(clock|statement|transaction)_timestamp)[(][)]|(current_timestamp|localtimestamp)([(][0-6][)])?)([)]::[^)]*[)]?[a-z ]*)?$';
+      WHERE s.stream = l.stream AND risk_alert_internal._has_local_default(risk_alert_internal._table_of(s.stream), s.event_time);
     SELECT * INTO t FROM jsonb_to_record(COALESCE(found_rows, '{}'))
         x (rows bigint, since timestamptz, filtered bigint, negative bigint, counted bigint, "column" text, currencies text[]);
     IF t.rows IS NULL THEN

@@ -4,7 +4,8 @@
  *
  * These are a CASCADE that drops a capture trigger along with something that rules use (depend.c), a
  * new inheritance child, whose rows fire none of the parent's triggers, and a new expression or type for a
- * virtual column, since rules contain the expression that the column had when they were written.
+ * virtual column, since rules contain the expression that the column had when they were written.  Under a limit,
+ * the event time must not get a default that depends on the session's time zone, as an ORM may give it.
  *
  * The checks raise their errors after the command, when it has checked privileges and holds its locks.
  */
@@ -17,14 +18,19 @@
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_trigger.h"
+#include "executor/spi.h"
 #include "miscadmin.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 #include "base/compat.h"
 #include "base/extension.h"
+#include "capture/capture.h"
 #include "capture/stream.h"
+#include "features/define/owner.h"
+#include "features/eval/identity.h"
 #include "features/reference/uses.h"
 #include "rules/ddl/bypassing.h"
 #include "rules/load/catalog/config.h"
@@ -36,6 +42,7 @@ typedef struct Effects
 	RangeVar   *table;			/* that it creates or alters */
 	List	   *parents;		/* RangeVars of the tables that this comes to inherit from */
 	List	   *regenerated;	/* names of its columns that get another expression or type */
+	List	   *defaulted;		/* names of its columns that get another default or type */
 } Effects;
 
 static Effects find_effects(const Node *stmt);
@@ -44,6 +51,7 @@ static bool has_capture_trigger(Oid relid);
 static void check_still_captured(const RaStreamRow *stream);
 static void check_parent(const RangeVar *parent, const RangeVar *child);
 static void check_regenerated(const RangeVar *table, const char *column);
+static void check_default(const RangeVar *table, const char *column);
 
 void
 ra_bypassing_command(RaCommand *command)
@@ -52,7 +60,7 @@ ra_bypassing_command(RaCommand *command)
 	List	   *captured;
 	ListCell   *lc;
 
-	if ((!effects.cascades && effects.parents == NIL && effects.regenerated == NIL) ||
+	if ((!effects.cascades && effects.parents == NIL && effects.regenerated == NIL && effects.defaulted == NIL) ||
 		IsBinaryUpgrade || !ra_extension_concerned())
 	{
 		ra_command_run(command);
@@ -71,6 +79,8 @@ ra_bypassing_command(RaCommand *command)
 		check_parent(lfirst(lc), effects.table);
 	foreach(lc, effects.regenerated)
 		check_regenerated(effects.table, lfirst(lc));
+	foreach(lc, effects.defaulted)
+		check_default(effects.table, lfirst(lc));
 }
 
 /* The result is a copy, since the statement may be freed while it runs */
@@ -105,6 +115,8 @@ find_effects(const Node *stmt)
 			effects.parents = lappend(effects.parents, copyObjectImpl(cmd->def));
 		else if (RA_IS_SET_EXPRESSION(cmd->subtype) || cmd->subtype == AT_AlterColumnType)
 			effects.regenerated = lappend(effects.regenerated, pstrdup(cmd->name));
+		if (cmd->subtype == AT_ColumnDefault || cmd->subtype == AT_AlterColumnType)
+			effects.defaulted = lappend(effects.defaulted, pstrdup(cmd->name));
 	}
 	return effects;
 }
@@ -197,4 +209,30 @@ check_regenerated(const RangeVar *table, const char *column)
 				 errdetail("Rules, features and limits that were written with the column would keep its former definition."),
 				 errhint("In one transaction, drop the column, add it with the new definition, and write again "
 						 "whatever should read it.")));
+}
+
+/* Raise an error if the column is the event time of a limit, and its default is the session's local time */
+static void
+check_default(const RangeVar *table, const char *column)
+{
+	Oid			relid = RangeVarGetRelid(table, NoLock, true);
+	int32		stream_id = OidIsValid(relid) && !ra_version_differs() ? ra_stream_by_relid(relid) : 0;
+	const RaStreamRow *stream = stream_id != 0 ? ra_read_stream(stream_id, NULL) : NULL;
+	RaIdentity	caller;
+
+	if (stream == NULL || strcmp(stream->event_time, column) != 0 || !ra_capture_has_limits(relid))
+		return;
+	ra_become(ra_owner_of(ra_extension_relid("stream")), &caller);
+	SPI_connect();
+	SPI_execute_with_args("SELECT WHERE risk_alert_internal._has_local_default($1, $2)", 2, (Oid[]) {REGCLASSOID, TEXTOID},
+						  (Datum[]) {ObjectIdGetDatum(relid), CStringGetTextDatum(column)}, NULL, false, 1);
+	if (SPI_processed > 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
+				 errmsg("the default of column \"%s\" would depend on the session's time zone", column),
+				 errdetail("Payments from sessions in different zones would fall into different windows of the limits of stream \"%s\".",
+						   stream->name),
+				 errhint("Declare the default as timezone('UTC', now()), also in your application's model of the table.")));
+	SPI_finish();
+	ra_unbecome(&caller);
 }

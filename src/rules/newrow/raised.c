@@ -64,6 +64,26 @@ ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed, co
 	return false;
 }
 
+bool
+ra_update_cuts_refund(const RaRuleSet *rs, const RaRule *limit, const RaMeasured *old, const RaMeasured *new)
+{
+	const RaFeature *feature = limit->limit.feature;
+	const RaMeasure *measure;
+	const RaValue *before;
+	int			e;
+
+	if (feature == NULL || feature->written != RA_AGG_SUM || !old->row->timed)
+		return false;
+	e = rs->fs.lookups[feature->lookup].entity;
+	if (old->measures[e] == NULL || new->measures[e] == NULL || !old->ids[e].present)
+		return false;
+	measure = ra_feature_measure(&rs->fs, feature);
+	before = &old->measures[e][feature->measure];
+	return ra_summand_compare(measure, before, NULL) < 0 && !ra_has_left_window(limit, old->row, old->row->time) &&
+		(!new->ids[e].present || !ra_same_entity(old->ids[e].hash, new->ids[e].hash) ||
+		 ra_summand_compare(measure, &new->measures[e][feature->measure], before) > 0);
+}
+
 /* Does the rule or one of its features read one of these columns, or is the event time among them? */
 static bool
 reads_columns(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *columns)
