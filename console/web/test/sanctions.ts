@@ -183,9 +183,8 @@ await run({
   },
 
   'under approval, an upgrade is proposed': async () => {
-    sql(`SELECT risk_alert.create_reference('legacy', 'sanctions', 'risk_alert.sanctioned_names',
-                  'name_score(event.payee, sanctions.name, 2) >= 0.7 AND sanctions.delisted_at IS NULL');
-         SELECT risk_alert.create_rule('legacy', 'sanctions', 'sanctions.entry IS NOT NULL', decision => 'deny');
+    sql(`SELECT risk_alert.import_rules('legacy',
+                  '{"features": [], "rules": [], "sanctions": [{"party": "payee", "version": "0.4"}]}');
          ALTER SYSTEM SET risk_alert.require_approval = on; SELECT pg_reload_conf()`);
     await eventually(() => sql('SHOW risk_alert.require_approval'), 'on');
     await ada.goto('/sanctions?tab=setup');
