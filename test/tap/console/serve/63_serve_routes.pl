@@ -47,13 +47,13 @@ my %special = (
 	create_rule => {
 		rule => 'new_rule', entity => 'card_id', severity => 'low', status => 'shadow', rollout => 100, priority => 0 },
 	explain_stored => { event_key => '4' },
-	import_rules => { stream => 'visits', rules => '{"rules": [{"name": "any", "condition": "id > 0"}]}' },
+	import_rules => { stream => 'visits', rules => '{"features": [], "rules": [{"name": "any", "condition": "id > 0"}]}' },
 	keep_features => { to_time => "$yesterday 12:00Z" },
 	linked_entities => { within => '30 days', max_entities => 100 },
 	open_case => { alert_ids => [3] },
 	override_limit => { stream => 'orders', name => 'few', entity => { id => 1 }, maximum => 5 },
 	party_actions => { limits => [] },
-	propose_rules => { stream => 'visits', rules => '{"rules": [{"name": "any", "condition": "id > 1"}]}' },
+	propose_rules => { stream => 'visits', rules => '{"features": [], "rules": [{"name": "any", "condition": "id > 1"}]}' },
 	propose_version => { version => 6 },
 	reject => { proposal_id => 2 },
 	reject_action => { action_id => '00000000-0000-0000-0000-000000000000' },
@@ -72,8 +72,9 @@ my %special = (
 	column_values => { table_name => 'public.payments', column_name => 'amount' },
 	table_columns => { table_name => 'public.payments' },
 	trust_party => { value => '44' },
-	try_limit => { stream => 'orders', rules => '{"limits": [{"name": "few", "entity": "id", "within": "1 day", "maximum": 3}]}' },
-	unwatch => { stream => 'visits' },
+	try_limit => { stream => 'visits',
+		rules => '{"features": [], "rules": [], "limits": [{"name": "few", "entity": "id", "within": "1 day", "maximum": 3, "status": "shadow"}]}' },
+	unwatch => { stream => 'spare' },
 	waiting_payments => { stream => undef, alert_ids => undef },
 	watch => { table_name => 'visits', event_time => 'at', entity => undef },
 	withdraw_clearances => { clearances => [ { name => 'Ann' } ] });
@@ -95,7 +96,9 @@ foreach my $db (qw(postgres twin))
 	$node->safe_psql($db, qq{
 ALTER TABLE payments ADD fraud bool;
 CREATE TABLE visits (id int PRIMARY KEY, at date);
-GRANT SELECT, TRIGGER ON payments, visits TO reader, admin, analyst, author;
+CREATE TABLE spare (LIKE visits INCLUDING ALL);
+SELECT risk_alert.watch('spare', 'at');
+GRANT SELECT, TRIGGER ON payments, visits, spare TO reader, admin, analyst, author;
 SELECT risk_alert.alter_stream('payments', entity => 'card_id', amount => 'amount', label => 'fraud');
 SELECT risk_alert.set_deadline('medium', '1 day');
 SELECT risk_alert.create_list('blocked');
