@@ -5,6 +5,9 @@
  * The first parameters come from the path.  The others come by name from the body or, if the
  * endpoint takes none, from the query.  An unknown name is an error: ignoring a misspelt "expires"
  * would block a card forever.
+ *
+ * Jansson rounds numbers.  So the parameter of a field that may hold one gets the whole body, and
+ * the route's statement takes the field out.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +23,15 @@ static const Endpoint endpoints[] = {
 	{"POST", "/v1/streams/*/events", "ingest", '[', true},
 	{"PATCH", "/v1/streams/*/events/*", "update_event", '{', true},
 	{"GET", "/v1/streams/*/events/*", "event"},
+	{"POST", "/v1/streams/*/events/*/verdict", "verdict", '{', false, "take_over", {"if_revision"}},
+	{"POST", "/v1/streams/*/payable", "payable", '{',.raw = {"event_keys"}},
+	{"POST", "/v1/streams/*/limits/*/status", "limit_status", '{',.raw = {"entity"}},
+	{"POST", "/v1/streams/*/limits/*/overrides", "override_limit", '{',.raw = {"entity", "maximum"}},
+	{"POST", "/v1/gates/*/reserve", "reserve", '{', false, "forced", {"payment"}},
+	{"POST", "/v1/gates/*/spend", "spend", '{', false, "forced", {"payment"}},
+	{"POST", "/v1/gates/*/cancel", "cancel", '{'},
+	{"POST", "/v1/parties/*/blocks", "block_party", '{'},
+	{"DELETE", "/v1/parties/*/blocks/*", "unblock_party"},
 	{"GET", "/v1/alerts", "alerts"},
 	{"GET", "/v1/alerts/*", "alert"},
 	{"POST", "/v1/alerts/*/resolution", "resolve", '{', false, "take_over"},
@@ -54,8 +66,9 @@ static bool match_path(const char *pattern, const char *path, Arguments *argumen
 static enum MHD_Result read_query_parameter(void *context, enum MHD_ValueKind kind, const char *name,
 											const char *value);
 static void read_body(Arguments *arguments, const Text *data);
-static void read_field(Arguments *arguments, const char *name, const json_t *value);
+static void read_field(Arguments *arguments, const char *name, const json_t *value, const Text *data);
 static char **find_parameter(Arguments *arguments, const char *name);
+static bool is_named(const char *name, const char *wanted);
 
 /* Return the endpoint of a percent-encoded path, or NULL.  It has another method if none has this one. */
 const Endpoint *
@@ -164,25 +177,31 @@ read_body(Arguments *arguments, const Text *data)
 	else
 		json_object_foreach(body.json, name, value)
 			if (arguments->reply->status == 0)
-				read_field(arguments, name, value);
+				read_field(arguments, name, value, data);
 	body_free(&body);
 }
 
 /* Make a field the parameter of its name.  Numbers are refused: as a snooze, 7 would mean 7 seconds. */
 static void
-read_field(Arguments *arguments, const char *name, const json_t *value)
+read_field(Arguments *arguments, const char *name, const json_t *value, const Text *data)
 {
+	const Endpoint *endpoint = arguments->endpoint;
 	char	  **parameter = find_parameter(arguments, name);
-	bool		is_flag = strcmp(name, arguments->endpoint->flag) == 0;
+	bool		is_flag = is_named(name, endpoint->flag);
+	bool		is_time = is_named(name, "expires") || is_named(name, "until");
 	const char *string = json_string_value(value);
 
 	if (parameter == NULL)
 		problem_reply(arguments->reply, &unknown_name, name);
-	else if (!json_is_null(value) && !(is_flag ? json_is_boolean(value) : string != NULL))
+	else if (json_is_null(value))
+		return;
+	else if (is_named(name, endpoint->raw[0]) || is_named(name, endpoint->raw[1]))
+		*parameter = text_copy(data->data);
+	else if (!(is_flag ? json_is_boolean(value) : string != NULL))
 		problem_reply(arguments->reply, is_flag ? &not_boolean : &not_string, name);
-	else if (string != NULL && strcmp(name, "expires") == 0 && strspn(string, "0123456789") < 4)
+	else if (string != NULL && is_time && strspn(string, "0123456789") < 4)
 		problem_reply(arguments->reply, &ambiguous_time, name);
-	else if (!json_is_null(value))
+	else
 		*parameter = text_copy(string != NULL ? string : json_is_true(value) ? "true" : "false");
 }
 
@@ -194,4 +213,11 @@ find_parameter(Arguments *arguments, const char *name)
 		if (strcmp(arguments->route->parameters[i], name) == 0)
 			return &arguments->values[i];
 	return NULL;
+}
+
+/* Does a field have this name, which may be NULL? */
+static bool
+is_named(const char *name, const char *wanted)
+{
+	return wanted != NULL && strcmp(name, wanted) == 0;
 }

@@ -16,7 +16,8 @@ typedef struct Endpoint
 	const char *route;
 	char		body;			/* '{' or '[' for JSON of that type, 0 for none */
 	bool		has_events;		/* the body is the last parameter; else each of its fields is one */
-	const char *flag;			/* the field that is a boolean; the others are strings */
+	const char *flag;			/* the field that is a boolean */
+	const char *raw[2];			/* fields of any JSON type; all others are strings */
 	bool		is_webhook;		/* webhook.c authenticates and answers it */
 } Endpoint;
 

@@ -31,10 +31,12 @@ WITH RECURSIVE base_type (stream, field, type) AS (
                         ELSE 's' || left(encode(sha256(convert_to(stream, 'UTF8')), 'hex'), 8) END AS id,
            bool_or((to_jsonb(field.*) -> 'is_payload')::bool) IS TRUE AS has_payload,
            jsonb_object_agg(field, schema) AS all_fields,
+           jsonb_object_agg(field, schema) FILTER (WHERE (to_jsonb(field.*) -> 'in_gate')::bool)
+               - '{key,state,forced,expires_at}'::text[] AS gate_fields,
            jsonb_object_agg(field, schema) FILTER (WHERE may_insert) AS new_fields,
            jsonb_object_agg(field, schema) FILTER (WHERE may_update AND NOT is_key) AS changed_fields,
            jsonb_agg(field) FILTER (WHERE may_insert AND (is_key OR not_null AND NOT has_default)) AS required,
-           (SELECT '/v1/streams/' || string_agg(CASE WHEN c ~ '[A-Za-z0-9_.~-]' COLLATE "C" THEN c ELSE
+           (SELECT string_agg(CASE WHEN c ~ '[A-Za-z0-9_.~-]' COLLATE "C" THEN c ELSE
                        regexp_replace(encode(convert_to(c, 'UTF8'), 'hex'), '(..)', '%\1', 'g') END, '')
             FROM string_to_table(stream, NULL) c) AS path
     FROM field GROUP BY stream
@@ -42,8 +44,9 @@ WITH RECURSIVE base_type (stream, field, type) AS (
     SELECT id || '_event', new_fields, required, has_payload FROM stream
     UNION ALL SELECT id || '_changes', changed_fields, NULL, false FROM stream
     UNION ALL SELECT id || '_draft', all_fields, NULL, has_payload FROM stream
+    UNION ALL SELECT id || '_payment', gate_fields, NULL, false FROM stream
 ), operation (path, method, id, summary, function, body, reply, parameters) AS (
-    SELECT s.path || o.path, o.method, o.verb || '_' || s.id, o.summary, o.function,
+    SELECT '/v1/streams/' || s.path || o.path, o.method, o.verb || '_' || s.id, o.summary, o.function,
            format(o.body, '#/components/schemas/' || s.id)::jsonb, o.reply, o.parameters::jsonb
     FROM stream s, LATERAL (VALUES
         ('/decisions', 'post', 'decide', 'Store an event and get its decision; a retry gets the first answer',
@@ -57,9 +60,31 @@ WITH RECURSIVE base_type (stream, field, type) AS (
          '[{"name": "key", "in": "path", "required": true, "schema": {"type": "string"}}]', s.changed_fields),
         ('/events/{key}', 'get', 'status', 'Read an event''s present decision, its review and its outcome',
          'event_status', NULL, 'EventStatus',
-         '[{"name": "key", "in": "path", "required": true, "schema": {"type": "string"}}]', s.all_fields)
+         '[{"name": "key", "in": "path", "required": true, "schema": {"type": "string"}}]', s.all_fields),
+        ('/events/{key}/verdict', 'post', 'settle', 'Approve or deny a payment that waits for a verdict',
+         'settle_review', '{"$ref": "#/components/schemas/Verdict"}', 'Changed',
+         '[{"name": "key", "in": "path", "required": true, "schema": {"type": "string"}}]', s.all_fields),
+        ('/payable', 'post', 'payable', 'Ask whether stored payments could be paid now',
+         'payable', '{"$ref": "#/components/schemas/Keys"}', 'Payable', '[]', s.all_fields),
+        ('/limits/{limit}/status', 'post', 'limit_status', 'Read what an entity has left under a limit',
+         'limit_status', '{"$ref": "#/components/schemas/Entity"}', 'LimitStatus',
+         '[{"name": "limit", "in": "path", "required": true, "schema": {"type": "string"}}]', s.all_fields),
+        ('/limits/{limit}/overrides', 'post', 'override_limit', 'Give an entity another maximum under a limit',
+         'override_limit', '{"$ref": "#/components/schemas/Override"}', 'Action',
+         '[{"name": "limit", "in": "path", "required": true, "schema": {"type": "string"}}]', s.all_fields)
     ) o (path, method, verb, summary, function, body, reply, parameters, fields)
     WHERE o.fields IS NOT NULL
+    UNION ALL
+    SELECT format('/v1/gates/%s/%s', s.path, o.verb), 'post', o.verb || '_' || s.id, o.summary, o.verb,
+           format('{"type": "object", "required": %s, "additionalProperties": false, "properties": {"key": {"type": "string"}%s}}',
+                  o.required, CASE WHEN o.verb <> 'cancel' THEN format(
+                      ', "payment": {"$ref": "#/components/schemas/%s_payment"}, "forced": {"type": "boolean"}', s.id) END)::jsonb,
+           'GateAnswer', '[]'
+    FROM stream s, (VALUES
+        ('reserve', 'Judge a payment, and take room for it under the limits', '["key", "payment"]'),
+        ('spend', 'Check a payment for the last time before it is charged', '["key"]'),
+        ('cancel', 'Give the room of a payment back', '["key"]')) o (verb, summary, required)
+    WHERE s.gate_fields IS NOT NULL
     UNION ALL VALUES
         ('/v1/alerts', 'get', 'list_alerts', 'Read the alerts raised or escalated since a cursor',
          'alerts_since', NULL::jsonb, 'Alerts',
@@ -80,6 +105,14 @@ WITH RECURSIVE base_type (stream, field, type) AS (
          '[{"name": "list", "in": "path", "required": true, "schema": {"type": "string"}},
            {"name": "value", "in": "path", "required": true, "schema": {"type": "string"}},
            {"name": "cluster", "in": "query", "schema": {"type": "boolean"}}]'),
+        ('/v1/parties/{kind}/blocks', 'post', 'block_party', 'Deny the payments of a party',
+         'block_party', '{"$ref": "#/components/schemas/Block"}', 'Action',
+         '[{"name": "kind", "in": "path", "required": true, "schema": {"type": "string"}}]'),
+        ('/v1/parties/{kind}/blocks/{value}', 'delete', 'unblock_party', 'End the block of a party',
+         'unblock_party', NULL, 'Action',
+         '[{"name": "kind", "in": "path", "required": true, "schema": {"type": "string"}},
+           {"name": "value", "in": "path", "required": true, "schema": {"type": "string"}},
+           {"name": "note", "in": "query", "required": true, "schema": {"type": "string"}}]'),
         ('/healthz', 'get', 'health', 'Check that the database can be used', NULL, NULL, 'Health',
          '[{"name": "protection", "in": "query", "schema": {"type": "boolean"},
             "description": "also fail unless all streams are protected; needs a key"}]')
@@ -135,7 +168,7 @@ SELECT json_build_object(
     "Review": {"type": "object", "required": ["state", "deadline"], "properties": {
         "state": {"type": "string", "enum": ["waiting", "approved", "denied"]}, "event_key": {"type": "string"},
         "deadline": {"type": "string", "format": "date-time"}, "timed_out": {"type": "boolean"},
-        "first_approved_at": {"type": "string", "format": "date-time"},
+        "first_approved_at": {"type": "string", "format": "date-time"}, "revision": {"type": "integer"},
         "decided_at": {"type": ["string", "null"], "format": "date-time"}}},
     "EventStatus": {"type": "object", "required": ["event_key"], "properties": {
         "event_key": {"type": "string"}, "decision": {"type": ["string", "null"]}, "score": {"type": ["integer", "null"]},
@@ -159,6 +192,34 @@ SELECT json_build_object(
     "Entry": {"type": "object", "required": ["value"], "additionalProperties": false, "properties": {
         "value": {"type": "string"}, "expires": {"type": "string", "format": "date-time"},
         "note": {"type": "string"}, "cluster": {"type": "boolean"}}},
+    "GateAnswer": {"type": "object", "required": ["decision", "duplicate"], "properties": {
+        "decision": {"type": "string"}, "state": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"},
+        "code": {"type": ["string", "null"], "description": "why it is not approved; a shopper may see this"},
+        "limit_name": {"type": ["string", "null"]}, "resets_at": {"type": ["string", "null"], "format": "date-time"},
+        "expires_at": {"type": ["string", "null"], "format": "date-time"}, "score": {"type": ["integer", "null"]},
+        "reasons": {"type": ["array", "null"], "items": {"$ref": "#/components/schemas/Reason"}}}},
+    "Verdict": {"type": "object", "required": ["decision"], "additionalProperties": false, "properties": {
+        "decision": {"type": "string", "enum": ["approve", "deny"]}, "note": {"type": "string"},
+        "take_over": {"type": "boolean"}, "if_revision": {"type": "integer"}}},
+    "Keys": {"type": "object", "required": ["event_keys"], "additionalProperties": false, "properties": {
+        "event_keys": {"type": "array", "items": {"type": "string"}}}},
+    "Payable": {"type": "object", "required": ["payments"], "properties": {"payments": {"type": "array", "items": {
+        "type": "object", "required": ["event_key", "payable"], "properties": {
+        "event_key": {"type": "string"}, "payable": {"type": "boolean"}, "decision": {"type": ["string", "null"]},
+        "limit_name": {"type": ["string", "null"]}, "reason": {"type": ["string", "null"]}}}}}},
+    "Entity": {"type": "object", "required": ["entity"], "additionalProperties": false, "properties": {
+        "entity": {"type": "object", "additionalProperties": true}}},
+    "LimitStatus": {"type": "object", "required": ["maximum", "used", "left"], "properties": {
+        "maximum": {"type": ["string", "null"]}, "used": {"type": ["string", "null"]}, "left": {"type": ["string", "null"]},
+        "frees_at": {"type": ["string", "null"], "format": "date-time"}}},
+    "Override": {"type": "object", "required": ["entity", "maximum", "note"], "additionalProperties": false, "properties": {
+        "entity": {"type": "object", "additionalProperties": true},
+        "maximum": {"type": ["number", "string", "null"], "description": "null restores the usual maximum"},
+        "until": {"type": "string", "format": "date-time"}, "note": {"type": "string"}}},
+    "Block": {"type": "object", "required": ["value", "note"], "additionalProperties": false, "properties": {
+        "value": {"type": "string"}, "until": {"type": "string", "format": "date-time"}, "note": {"type": "string"}}},
+    "Action": {"type": "object", "required": ["state"], "properties": {"state": {"type": "string", "enum": ["active", "pending"]}}},
+    "Changed": {"type": "object", "required": ["changed"], "properties": {"changed": {"type": "boolean"}}},
     "Stored": {"type": "object", "required": ["stored"], "properties": {"stored": {"type": "integer"}}},
     "Updated": {"type": "object", "required": ["updated"], "properties": {"updated": {"type": "boolean"}}},
     "Resolved": {"type": "object", "required": ["resolved"], "properties": {"resolved": {"type": "boolean"}}},

@@ -18,6 +18,36 @@ SELECT '{"updated": true}' WHERE risk_alert.update_event($1, $2, $3);
 -- route: read event(stream, key)
 SELECT s FROM risk_alert.event_status($1, $2) s WHERE s IS NOT NULL;
 
+-- route: write verdict(stream, key, decision, note, take_over, if_revision)
+SELECT json_build_object('changed', risk_alert.settle_review($1, $2, $3, $4, COALESCE($5, false), ($6::jsonb ->> 'if_revision')::int));
+
+-- route: write payable(stream, event_keys)
+SELECT json_build_object('payments', COALESCE(json_agg(p), '[]'))
+FROM jsonb_to_record(COALESCE($2::jsonb, '{}')) b (event_keys text[]), risk_alert.payable($1, b.event_keys) p;
+
+-- Amounts are strings, so that they keep all digits
+-- route: read limit_status(stream, limit, entity)
+SELECT json_build_object('maximum', maximum::text, 'used', used::text, 'left', "left"::text, 'frees_at', frees_at)
+FROM risk_alert.limit_status($1, $2, $3::jsonb -> 'entity');
+
+-- route: write override_limit(stream, limit, entity, maximum, until, note)
+SELECT json_build_object('state', risk_alert.override_limit($1, $2, $3::jsonb -> 'entity', ($4::jsonb ->> 'maximum')::numeric, $5, $6));
+
+-- route: write reserve(gate, key, payment, forced)
+SELECT to_json(a) FROM risk_alert.reserve($1, $2, $3::jsonb -> 'payment', $4) a;
+
+-- route: write spend(gate, key, payment, forced)
+SELECT to_json(a) FROM risk_alert.spend($1, $2, $3::jsonb -> 'payment', $4) a;
+
+-- route: write cancel(gate, key)
+SELECT to_json(a) FROM risk_alert.cancel($1, $2) a;
+
+-- route: write block_party(kind, value, until, note)
+SELECT json_build_object('state', risk_alert.block_party($1, $2::text, $3, $4));
+
+-- route: write unblock_party(kind, value, note)
+SELECT json_build_object('state', risk_alert.unblock_party($1, $2::text, $3));
+
 -- route: read alert(alert_id)
 SELECT jsonb_object_agg(k, d -> k) || jsonb_build_object('reviews', (
            SELECT COALESCE(jsonb_agg(r - '{stream,alert_id,rules,score}'::text[]), '[]') FROM jsonb_array_elements(d -> 'reviews') r))

@@ -15,7 +15,8 @@ CREATE VIEW risk_alert.stream_fields AS
            a.atthasdef OR a.attidentity <> '' AS has_default,
            pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS may_insert,
            pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS may_update,
-           EXISTS (SELECT FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id AND o.payload = a.attname) AS is_payload
+           EXISTS (SELECT FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id AND o.payload = a.attname) AS is_payload,
+           risk_alert_internal._is_gate(s.relation) AS in_gate
       FROM risk_alert.stream s
      CROSS JOIN LATERAL (SELECT ARRAY(
                 SELECT pg_catalog.unnest(CASE WHEN t.tgfoid = pg_catalog.to_regproc('risk_alert.confirm') THEN g[1:1]
@@ -38,3 +39,4 @@ COMMENT ON COLUMN risk_alert.stream_fields.has_default IS 'whether it gets a val
 COMMENT ON COLUMN risk_alert.stream_fields.may_insert IS 'whether the current role can set it in a new event';
 COMMENT ON COLUMN risk_alert.stream_fields.may_update IS 'whether the current role can change it';
 COMMENT ON COLUMN risk_alert.stream_fields.is_payload IS 'whether it takes the whole of a new event, which then has any fields';
+COMMENT ON COLUMN risk_alert.stream_fields.in_gate IS 'whether the stream is a gate';

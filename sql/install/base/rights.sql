@@ -22,7 +22,7 @@ DECLARE
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _go_live() _citus_kind() _distribution_column()
                 _proposal_conflict() _event_id() _parties() _expression_terms() _currency_of() _reviews_of_workers()
                 _rule_kind() _currencies() _alert_amount() _claims_since()
-                _parse_screen() _trigger_arguments() _is_refused()'],
+                _parse_screen() _trigger_arguments() _is_refused() _is_gate()'],
     -- PL/pgSQL finds helpers by their names; the other roles call none that does.
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'risk_alert_internal'],
 
