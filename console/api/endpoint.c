@@ -29,7 +29,7 @@ static const Endpoint endpoints[] = {
 	{"POST", "/v1/streams/*/limits/*/overrides", "override_limit", '{',.raw = {"entity", "maximum"}},
 	{"POST", "/v1/gates/*/reserve", "reserve", '{', false, "forced", {"payment"}},
 	{"POST", "/v1/gates/*/spend", "spend", '{', false, "forced", {"payment"}},
-	{"POST", "/v1/gates/*/cancel", "cancel", '{'},
+	{"POST", "/v1/gates/*/cancel", "cancel_payment", '{'},
 	{"POST", "/v1/parties/*/blocks", "block_party", '{'},
 	{"DELETE", "/v1/parties/*/blocks/*", "unblock_party"},
 	{"GET", "/v1/alerts", "alerts"},

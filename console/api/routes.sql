@@ -39,7 +39,7 @@ SELECT to_json(a) FROM risk_alert.reserve($1, $2, $3::jsonb -> 'payment', $4) a;
 -- route: write spend(gate, key, payment, forced)
 SELECT to_json(a) FROM risk_alert.spend($1, $2, $3::jsonb -> 'payment', $4) a;
 
--- route: write cancel(gate, key)
+-- route: write cancel_payment(gate, key)
 SELECT to_json(a) FROM risk_alert.cancel($1, $2) a;
 
 -- route: write block_party(kind, value, until, note)

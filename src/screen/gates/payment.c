@@ -26,7 +26,7 @@ ra_gate_check(const RaTarget *target)
 {
 	if (!ra_target_is_gate(target))
 		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("stream \"%s\" is not a gate", target->name),
 				 errhint("Make one with risk_alert.create_gate(), or call risk_alert.decide().")));
 	if (ra_citus_table(RelationGetRelid(target->rel)) != NULL)
