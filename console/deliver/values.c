@@ -147,11 +147,11 @@ const char *
 dl_parse_events(char *value, void *field)
 {
 	static const char *const words[] = {
-		"raised", "escalated", "reopened", "resolved", "approved", "denied", NULL
+		"raised", "escalated", "reopened", "resolved", "approved", "denied", "withdrawn", NULL
 	};
 
 	return parse_words(value, words, field) ? NULL :
-		"must be a list of raised, escalated, reopened, resolved, approved and denied";
+		"must be a list of raised, escalated, reopened, resolved, approved, denied and withdrawn";
 }
 
 const char *

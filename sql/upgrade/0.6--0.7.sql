@@ -53,3 +53,8 @@ ALTER TABLE IF EXISTS risk_alert.review ADD COLUMN first_approver name, ADD COLU
     ADD COLUMN first_approved_at timestamptz, ADD COLUMN first_revision int;
 
 ALTER TABLE risk_alert.rule_set ADD COLUMN screens jsonb, ADD COLUMN digest text, ADD COLUMN imported jsonb;
+ALTER TABLE IF EXISTS risk_alert.delivery ADD COLUMN change_id bigint;
+ALTER TABLE risk_alert.alert_change DROP CONSTRAINT alert_change_action_check,
+    ADD CONSTRAINT alert_change_action_check
+        CHECK (action IN ('acknowledged', 'assigned', 'unassigned', 'noted', 'resolved', 'reopened', 'escalated', 'snoozed',
+                          'unsnoozed', 'cleared', 'uncleared', 'approved', 'denied', 'withdrawn'));

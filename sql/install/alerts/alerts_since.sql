@@ -221,5 +221,5 @@ $$;
 COMMENT ON FUNCTION risk_alert.alerts_since(text, int, bool) IS
     'returns the alerts raised or escalated since the cursor, without gaps and each occurrence once; pass '
     '`next_cursor` to the next call. With `changes => true`, it also returns the actions of analysts with their '
-    '`outcome`, and the verdicts of reviews';
+    '`outcome`, the verdicts of reviews, and withdrawn approvals';
 REVOKE ALL ON FUNCTION risk_alert.alerts_since(text, int, bool) FROM PUBLIC;

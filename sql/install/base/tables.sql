@@ -793,7 +793,7 @@ CREATE TABLE risk_alert.alert_change (
     action      text NOT NULL
                 CHECK (action IN ('acknowledged', 'assigned', 'unassigned', 'noted', 'resolved',
                                   'reopened', 'escalated', 'snoozed', 'unsnoozed', 'cleared', 'uncleared',
-                                  'approved', 'denied')),
+                                  'approved', 'denied', 'withdrawn')),
     note        text,
     old_status  text,
     new_status  text,

@@ -636,7 +636,7 @@ COMMENT ON VIEW risk_alert.alert_history IS
 COMMENT ON COLUMN risk_alert.alert_history.alert_id IS 'identifier of the alert';
 COMMENT ON COLUMN risk_alert.alert_history.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.alert_history.changed_at IS 'when the action took place';
-COMMENT ON COLUMN risk_alert.alert_history.action IS 'raised, escalated, approved, denied, acknowledged, assigned, unassigned, noted, resolved, reopened, snoozed, unsnoozed, cleared or uncleared';
+COMMENT ON COLUMN risk_alert.alert_history.action IS 'raised, escalated, approved, denied, withdrawn, acknowledged, assigned, unassigned, noted, resolved, reopened, snoozed, unsnoozed, cleared or uncleared';
 COMMENT ON COLUMN risk_alert.alert_history.old_status IS 'status before the action';
 COMMENT ON COLUMN risk_alert.alert_history.new_status IS 'status after the action';
 COMMENT ON COLUMN risk_alert.alert_history.assignee IS 'role that the alert was assigned to';

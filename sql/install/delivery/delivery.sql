@@ -95,7 +95,8 @@ CREATE TABLE risk_alert.delivery (
     finished_at     timestamptz,
     last_error      text,
     compare_at      timestamptz,
-    reached         text
+    reached         text,
+    change_id       bigint
 );
 CREATE INDEX delivery_due ON risk_alert.delivery (destination_id, urgent, next_attempt_at) WHERE status = 'pending';
 CREATE INDEX delivery_lease ON risk_alert.delivery (lease) WHERE lease IS NOT NULL;
@@ -113,7 +114,7 @@ COMMENT ON COLUMN risk_alert.delivery.destination_id IS 'where it goes';
 COMMENT ON COLUMN risk_alert.delivery.alert_id IS 'the alert, which may have been deleted';
 COMMENT ON COLUMN risk_alert.delivery.raised_at IS 'tells the alert from a later one that reuses its number';
 COMMENT ON COLUMN risk_alert.delivery.happened_at IS 'when the event happened';
-COMMENT ON COLUMN risk_alert.delivery.event IS 'raised, escalated, resolved, reopened, approved or denied';
+COMMENT ON COLUMN risk_alert.delivery.event IS 'raised, escalated, resolved, reopened, approved, denied or withdrawn';
 COMMENT ON COLUMN risk_alert.delivery.severity IS 'the alert''s severity at that time';
 COMMENT ON COLUMN risk_alert.delivery.decision IS 'its decision at that time';
 COMMENT ON COLUMN risk_alert.delivery.score IS 'its score at that time';
@@ -129,6 +130,7 @@ COMMENT ON COLUMN risk_alert.delivery.finished_at IS 'when it was delivered or g
 COMMENT ON COLUMN risk_alert.delivery.last_error IS 'why its last attempt failed';
 COMMENT ON COLUMN risk_alert.delivery.compare_at IS 'when to compare it with other nodes; NULL: it can be sent';
 COMMENT ON COLUMN risk_alert.delivery.reached IS 'recipients who have the e-mail, while it is retried for others';
+COMMENT ON COLUMN risk_alert.delivery.change_id IS 'the line of the alert''s history that has the verdict, and so its payment';
 COMMENT ON INDEX risk_alert.delivery_retried IS 'finds the delivery that has been failing longest';
 COMMENT ON INDEX risk_alert.delivery_partial IS 'finds e-mail that only some of its recipients have';
 COMMENT ON INDEX risk_alert.delivery_held IS 'finds the deliveries to compare with other nodes';
@@ -184,7 +186,7 @@ COMMENT ON VIEW risk_alert.deliveries IS
 COMMENT ON COLUMN risk_alert.deliveries.delivery_id IS 'number of the delivery';
 COMMENT ON COLUMN risk_alert.deliveries.destination IS 'name of the destination';
 COMMENT ON COLUMN risk_alert.deliveries.alert_id IS 'the alert';
-COMMENT ON COLUMN risk_alert.deliveries.event IS 'raised, escalated, resolved, reopened, approved or denied';
+COMMENT ON COLUMN risk_alert.deliveries.event IS 'raised, escalated, resolved, reopened, approved, denied or withdrawn';
 COMMENT ON COLUMN risk_alert.deliveries.status IS 'pending, delivered or failed';
 COMMENT ON COLUMN risk_alert.deliveries.attempts IS 'attempts so far';
 COMMENT ON COLUMN risk_alert.deliveries.created_at IS 'when it entered the outbox';
@@ -364,7 +366,7 @@ BEGIN
                LATERAL (SELECT bool_or(o.compare_at IS NULL) FROM risk_alert.delivery o
                          WHERE h.event IN ('resolved', 'reopened') AND o.alert_id = h.alert_id
                            AND o.destination_id = h.destination_id
-                           AND (o.event IN ('raised', 'escalated', 'approved', 'denied')
+                           AND (o.event IN ('raised', 'escalated', 'approved', 'denied', 'withdrawn')
                                 OR o.delivery_id < h.delivery_id)) e (is_announced)
     ), dropped AS (
         DELETE FROM risk_alert.delivery o USING verdict v
@@ -383,7 +385,7 @@ COMMENT ON FUNCTION risk_alert_internal._drop_repeats(risk_alert.destination) IS
 -- protection, a column or a list passes any route by rule: it may be the only sign that those rules no longer fire.
 CREATE FUNCTION risk_alert_internal._destination_feed(d risk_alert.destination, max_rows int)
     RETURNS TABLE (alert_id bigint, raised_at timestamptz, happened_at timestamptz, event text, severity text,
-                   decision text, score int, next_cursor text, is_routed bool)
+                   decision text, score int, next_cursor text, change_id bigint, is_routed bool)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET enable_seqscan = off
@@ -392,7 +394,10 @@ AS $$
 BEGIN
     RETURN QUERY
         SELECT f.alert_id, a.raised_at, f.happened_at, f.event, f.severity, f.decision, f.score, f.next_cursor,
-               f.event = ANY (COALESCE(d.events, CASE d.kind WHEN 'webhook' THEN '{approved,denied}'::text[] END
+               (SELECT min(c.change_id) FROM risk_alert.alert_change c
+                 WHERE f.event IN ('approved', 'denied', 'withdrawn')
+                   AND (c.alert_id, c.action, c.changed_at, c.event_key) = (f.alert_id, f.event, f.happened_at, f.event_key)),
+               f.event = ANY (COALESCE(d.events, CASE d.kind WHEN 'webhook' THEN '{approved,denied,withdrawn}'::text[] END
                                                  || '{raised,escalated,resolved,reopened}'::text[]))
                AND f.decision <> 'approve' AND (d.streams IS NULL OR f.stream = ANY (d.streams))
                AND (d.severities IS NULL OR f.severity = ANY (d.severities))
@@ -436,10 +441,10 @@ BEGIN
           FROM risk_alert_internal._destination_feed(d, batch) f
     ), queued AS (
         INSERT INTO risk_alert.delivery (destination_id, alert_id, raised_at, happened_at, event, severity, decision,
-                                         score, urgent, next_attempt_at, compare_at)
+                                         score, change_id, urgent, next_attempt_at, compare_at)
         SELECT d.destination_id, f.alert_id, f.raised_at, f.happened_at, f.event, f.severity, f.decision, f.score,
-               f.urgent, clock_timestamp() + CASE WHEN f.urgent THEN interval '0' ELSE d.group_wait END,
-               CASE WHEN f.event IN ('approved', 'denied') THEN NULL
+               f.change_id, f.urgent, clock_timestamp() + CASE WHEN f.urgent THEN interval '0' ELSE d.group_wait END,
+               CASE WHEN f.event IN ('approved', 'denied', 'withdrawn') THEN NULL
                     WHEN f.alert_id IN (SELECT s.alert_id FROM risk_alert_internal._shared_alerts(
                                             ARRAY(SELECT r.alert_id FROM feed r WHERE r.is_routed), NULL, NULL, NULL) s)
                     THEN clock_timestamp() + interval '400 ms' END
@@ -569,17 +574,18 @@ BEGIN
     END IF;
 
     -- send the payment's key even without with_values, since the receiver cannot apply a verdict without it
-    IF o.event IN ('approved', 'denied') THEN
+    IF o.event IN ('approved', 'denied', 'withdrawn') THEN
         data := data - '{amount,reason}'::text[] || (
-            SELECT jsonb_build_object('event_key', min(c.event_key), 'timed_out', min(c.changed_by::text) IS NULL,
-                                      'decision', CASE o.event WHEN 'approved' THEN 'approve' ELSE 'deny' END)
-              FROM risk_alert.alert_change c WHERE (c.alert_id, c.action, c.changed_at) = (o.alert_id, o.event, o.happened_at));
+            SELECT jsonb_build_object('event_key', min(c.event_key), 'timed_out', min(c.changed_by::text) IS NULL AND o.event <> 'withdrawn',
+                                      'decision', CASE o.event WHEN 'approved' THEN 'approve' WHEN 'denied' THEN 'deny' ELSE o.decision END)
+              FROM risk_alert.alert_change c
+             WHERE (c.alert_id, c.action, c.changed_at) = (o.alert_id, o.event, o.happened_at) AND (c.change_id = o.change_id) IS NOT FALSE);
     END IF;
 
     message_id := 'msg_' || "left"(encode(sha256(convert_to(
-        concat_ws(' ', o.destination_id, o.alert_id, o.event, happened, o.severity, o.decision, o.score),
+        concat_ws(' ', o.destination_id, o.alert_id, o.event, happened, o.severity, o.decision, o.score, o.change_id),
         'UTF8')), 'hex'), 32);
-    payload := jsonb_build_object('type', CASE WHEN o.event IN ('approved', 'denied') THEN 'review.' ELSE 'alert.' END || o.event,
+    payload := jsonb_build_object('type', CASE WHEN o.event IN ('approved', 'denied', 'withdrawn') THEN 'review.' ELSE 'alert.' END || o.event,
                                   'timestamp', happened, 'data', data);
     RETURN NEXT;
 END

@@ -2,6 +2,8 @@
 --
 -- A verdict can come before the worker has written the payment's alert.  It takes effect at once, and waits in table
 -- unfiled_verdict until the alert is there.  If the analyst's transaction wrote the alert, the worker would wait for it.
+--
+-- The withdrawal of an approval takes the same way, so applications hear of it as they do of a verdict.
 
 CREATE TABLE risk_alert.unfiled_verdict (
     stream_id  int NOT NULL,
@@ -13,7 +15,8 @@ CREATE TABLE risk_alert.unfiled_verdict (
     decided_at timestamptz NOT NULL,
     note       text,
     resolves   bool NOT NULL,
-    due_at     timestamptz NOT NULL
+    due_at     timestamptz NOT NULL,
+    decision   text
 );
 CREATE INDEX unfiled_verdict_due ON risk_alert.unfiled_verdict (due_at);
 CREATE INDEX unfiled_verdict_key ON risk_alert.unfiled_verdict USING hash (event_key);
@@ -23,12 +26,13 @@ COMMENT ON COLUMN risk_alert.unfiled_verdict.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.event_key IS 'key of the payment';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.event_time IS 'as in table review';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.wait IS 'as in table review';
-COMMENT ON COLUMN risk_alert.unfiled_verdict.state IS 'approved or denied';
+COMMENT ON COLUMN risk_alert.unfiled_verdict.state IS 'approved, denied or withdrawn';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.decided_by IS 'the analyst; NULL if the deadline has decided';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.decided_at IS 'when the verdict was given';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.note IS 'its note';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.resolves IS 'true if it is from settle_review(), which also resolves the alert';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.due_at IS 'when to try next';
+COMMENT ON COLUMN risk_alert.unfiled_verdict.decision IS 'what has replaced a withdrawn approval: review or deny';
 COMMENT ON INDEX risk_alert.unfiled_verdict_due IS 'finds the verdicts to try';
 COMMENT ON INDEX risk_alert.unfiled_verdict_key IS 'finds the verdict of a payment';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.unfiled_verdict', '');
@@ -69,8 +73,9 @@ BEGIN
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    INSERT INTO risk_alert.alert_change (alert_id, changed_at, changed_by, action, note, old_status, new_status, event_key)
-        VALUES (a.alert_id, v.decided_at, v.decided_by, v.state, v.note, a.status, a.status, v.event_key) RETURNING change_id INTO change;
+    INSERT INTO risk_alert.alert_change (alert_id, changed_at, changed_by, action, note, old_status, new_status, event_key, new_decision)
+        VALUES (a.alert_id, v.decided_at, v.decided_by, v.state, v.note, a.status, a.status, v.event_key, v.decision)
+        RETURNING change_id INTO change;
     PERFORM risk_alert_internal._confirm_events(ARRAY[a.alert_id], v.state = 'denied', v.event_key, v.event_time)
       WHERE v.decided_by IS NOT NULL;
     PERFORM risk_alert_internal._notify_at_commit(json_build_object(
@@ -84,6 +89,19 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._file_verdict(risk_alert.unfiled_verdict) IS
     'internal: writes a verdict to the history of its alert, and returns that line; NULL if there is no alert yet';
+
+CREATE FUNCTION risk_alert_internal._withdraw_approval(of_stream int, key text, at timestamptz, of_wait bigint, decision text) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    INSERT INTO risk_alert.unfiled_verdict
+        VALUES (of_stream, key, at, of_wait, 'withdrawn', NULL, clock_timestamp(), NULL, false, now(), decision);
+    RETURN true;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._withdraw_approval(int, text, timestamptz, bigint, text) IS
+    'internal: has the worker announce that an approved payment waits again or is denied';
 
 -- Called by the worker about once a second.  Returns true if there is more to do at once.
 CREATE FUNCTION risk_alert_internal._file_verdicts() RETURNS bool

@@ -11,6 +11,20 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._chosen_key(int) IS 'internal: the key columns that the application chooses for a payment';
 
+-- A row in a locked table counts as approved: a needless withdrawal does less harm than a missing one.
+CREATE FUNCTION risk_alert_internal._may_be_approved(of_stream int, key text) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN EXISTS (SELECT FROM risk_alert.stream s, risk_alert_internal._stored_decision(s.name, $2) d
+                    WHERE s.stream_id = of_stream AND d.decision IN ('approve', 'challenge'));
+EXCEPTION WHEN OTHERS THEN
+    RETURN SQLSTATE = '55P03';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._may_be_approved(int, text) IS 'internal: whether the row of a held UPDATE shows an approval';
+
 -- Opens the review of a payment that was held without being stored.  Called by the worker.  If an attempt with the same
 -- key and other terms still waits, this one only raises an alert, so an analyst approves the terms that its alert shows.
 -- That does not apply if the key has come again for another payment: the table generates it, or its row is gone.
@@ -55,6 +69,10 @@ BEGIN
                (t.revision + 1, NULL, NULL, NULL, 0, NULL, NULL, NULL)
          -- keep a later review of the stored row
          WHERE t.state <> 'waiting' AND (risk_alert_internal._is_refused(t.wait) OR t.waiting_since < refused_at);
+    IF FOUND AND of_row THEN
+        PERFORM risk_alert_internal._withdraw_approval(of_stream, held_key, at, event, 'review')
+          WHERE risk_alert_internal._may_be_approved(of_stream, held_key);
+    END IF;
     PERFORM risk_alert_internal._continue_review(of_stream, held_key);
     RETURN true;
 END

@@ -593,7 +593,7 @@ BEGIN
     END IF;
 
     verdict := ROW(s.stream_id, key, r.event_time, r.wait, states ->> written, analyst, clock_timestamp(),
-                   CASE WHEN written = wanted THEN remark ELSE 'the row had this decision at the deadline' END, false, now());
+                   CASE WHEN written = wanted THEN remark ELSE 'the row had this decision at the deadline' END, false, now(), NULL);
     r.change_id := risk_alert_internal._file_verdict(verdict);
     INSERT INTO risk_alert.unfiled_verdict SELECT verdict.* WHERE r.change_id IS NULL;
     UPDATE risk_alert.review t

@@ -49,6 +49,8 @@ static FullTransactionId expecting = {0};
 
 static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
 static void retire_review(int32 stream_id, const RaReview *review);
+static void announce_withdrawal(int32 stream_id, Relation rel, const Trigger *trigger,
+								TupleTableSlot *old, TupleTableSlot *row);
 static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
 						 TimestampTz time, bool is_update, bool unscored_change);
 static bool follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
@@ -170,6 +172,8 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	/* only the screen or an UPDATE can mark a row for review, or change a marked row */
 	if ((!expected && old == NULL) || (trigger = ra_screen_trigger(rel)) == NULL)
 		return;
+	if (old != NULL && !ra_is_writing_verdict(stream_id))
+		announce_withdrawal(stream_id, rel, trigger, old, row);
 	if (change->has_terms)
 	{
 		if (ra_is_writing_verdict(stream_id))
@@ -240,6 +244,30 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 										unscored_change);
 	if (waits && change->has_terms)
 		note_terms(stream_id, rel, trigger, row, true);
+}
+
+/* If an UPDATE makes an approved row wait or denies it, have the application hear of that */
+static void
+announce_withdrawal(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+					TupleTableSlot *row)
+{
+	static SPIPlanPtr plan = NULL;
+	const char *decision = ra_is_marked(rel, trigger, row, RA_REVIEW) ? "review" :
+		ra_is_marked(rel, trigger, row, RA_DENY) ? "deny" : NULL;
+	const RaStreamRow *stream;
+
+	if (decision == NULL ||
+		(!ra_is_marked(rel, trigger, old, RA_APPROVE) &&
+		 !ra_is_marked(rel, trigger, old, RA_CHALLENGE)) ||
+		!may_have_review(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
+		return;
+	(void) ra_review_call(&plan,
+						  "SELECT risk_alert_internal._withdraw_approval($1, $2, $3, 0, $4)", 4,
+						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, TEXTOID},
+						  (Datum[]) {Int32GetDatum(stream_id),
+									 CStringGetTextDatum(ra_stored_key(stream, row)),
+									 TimestampTzGetDatum(event_time(stream, row)),
+									 CStringGetTextDatum(decision)});
 }
 
 /*

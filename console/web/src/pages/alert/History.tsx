@@ -42,6 +42,7 @@ function describeAct(alert: Alert, act: Act): string {
   if (times > 1) return `${ON_MANY[action]} ${plural(times, 'hit')}, the first of them`;
   if (action === 'approved' || action === 'denied')
     return changed_by ? `${action} payment ${event_key}` : `Payment ${event_key} was ${action} at its deadline`;
+  if (action === 'withdrawn') return `Payment ${event_key} lost its approval`;
   if (action === 'raised') return Number(new_score) === 0 ? 'Raised' : `Raised with score ${new_score}`;
   if (action === 'escalated' && old_score === new_score) return 'Escalated';
   if (action === 'escalated') return `Escalated from ${old_score} to ${new_score}`;
