@@ -163,7 +163,7 @@ foreach my $id ('at once', 'at commit')
 
 my ($of_shop, $of_desk) = map { $_->get('/v1/openapi.json') } $shop, $desk;
 is_deeply([ grep { /payments/ } sort keys %{ $of_shop->{paths} } ],
-	[ map { "/v1/streams/payments/$_" } qw(assessments decisions events events/{key}) ], 'the description has the stream');
+	[ map { "/v1/streams/payments/$_" } qw(assessments decisions events events/{key} limits/{limit}/status payable) ], 'the description has the stream');
 ok($of_shop->{paths}{'/v1/streams/log%20ins%2f%c3%bc/events'}, '  and escapes names');
 is_deeply([ map { [ sort keys %{ $of_shop->{components}{schemas}{"payments_$_"}{properties} } ] } qw(event changes) ],
 	[ [qw(amount at card chargeback extra id note)], ['chargeback'] ], '  with the columns that the role may set');

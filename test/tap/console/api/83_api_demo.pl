@@ -24,6 +24,9 @@ command_like([ 'sh', '-c', "$pay -sS" ], qr/"decision":"review".*is over 500.*"d
 	"its payment: duplicate is $_")
   foreach qw(false true);
 
+is(join(' ', map { (run_command([ 'sh', '-c', $_ ]))[0] =~ /"(?:decision|changed)" ?: ?"?(\w+)/ } $output =~ /^ +(curl \S+checkout.*?)\n\n/msg),
+	'review true approve deny', 'its gate holds a payment, spends it after the verdict, and denies the next');
+
 $demo->signal('TERM');
 ok($demo->finish, 'it stops') or diag($output);
 is(join(' ', glob("$home/risk_alert.*")), '', '  and leaves nothing');
