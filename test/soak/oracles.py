@@ -53,7 +53,7 @@ ORACLES = {
           AND (n = 1 AND left(r.state, 3) = left(t.decision, 3)) IS NOT TRUE""",
     'a verdict is in the history of its alert': """
         SELECT event_key FROM risk_alert.review r JOIN risk_alert.stream s USING (stream_id)
-        WHERE s.name IN ('{pay}', 'payouts') AND state IN ('approved', 'denied') AND NOT EXISTS (
+        WHERE s.name IN ('{pay}', 'payouts', 'checkout') AND state IN ('approved', 'denied') AND NOT EXISTS (
             SELECT FROM risk_alert.alert_change c JOIN risk_alert.alert a USING (alert_id)
             WHERE (c.change_id, c.action) = (r.change_id, r.state))""",
     'cached windows agree with the tables': """

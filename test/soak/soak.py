@@ -16,6 +16,7 @@ import traceback
 import psycopg2
 
 import bank
+import gate
 import lifecycle
 import oracles
 from actors import CLIENTS, Analyst, Client, Visitor
@@ -23,7 +24,7 @@ from disturbances import DISTURBANCES, Administrator, Schedule
 from report import Promise, Report
 from server import PATIENCE, Server, Session
 
-ACTORS = {Client: CLIENTS, Visitor: 1, Analyst: 2, lifecycle.Walker: 3, Administrator: 2}
+ACTORS = {Client: CLIENTS, Visitor: 1, Analyst: 2, lifecycle.Walker: 3, gate.Shopper: 3, Administrator: 2}
 ROUND_SECONDS = 30      # after each round all actors stop, and the oracles are asked
 
 
@@ -100,6 +101,7 @@ def play_round(run, number, seconds):
         else:
             oracles.check_tables(run, sql)
             lifecycle.check_tables(run, sql)
+            gate.check_tables(run, sql)
 
 
 def play(run):
@@ -110,11 +112,12 @@ def play(run):
         for each in run.banks:
             each.create(sql, seconds)
         sql(lifecycle.SETUP)
+        sql(gate.SETUP)
     for number, start in enumerate(range(0, seconds, ROUND_SECONDS)):
         play_round(run, number, min(ROUND_SECONDS, seconds - start))
         if run.report.failed():
             return
-    expected = ['payments with a known answer', 'logins', 'transitions', 'payouts to changed accounts']
+    expected = ['payments with a known answer', 'logins', 'transitions', 'payouts to changed accounts', 'charges']
     for what in expected + ['disturbances'] * bool(run.options.disturbances):
         if not run.report.counts[what]:
             run.report.fail(Promise.PROGRESS, f'there were no {what}')
