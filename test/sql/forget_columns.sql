@@ -52,7 +52,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         rule: severity status decision kind; alert_event: decision; cluster_stream: scope;
         accepted_cause: name; lapse: name state level reported; api_key: hash;
         clearance: version; snooze: pairs; case_file: outcome; case_change: action;
-        review: state on_timeout parties terms used_by; unfiled_verdict: state;
+        review: state on_timeout parties terms used_by; unfiled_verdict: state decision;
         stream_option: on_review_timeout; confirmed_event: key_digest; party_action: lifted'),
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;

@@ -203,7 +203,7 @@ SELECT move(18, 'new'), risk_alert.approve_event('remits', '18'), try('UPDATE re
        move(19, 'new'), risk_alert.approve_event('remits', '19', 'stuck'), move(20, 'new'), risk_alert.deny_event('remits', '20');
 SELECT filed(1);
 SELECT c.event_key, c.action FROM risk_alert.alert_change c JOIN risk_alert.alert a USING (alert_id)
- WHERE a.stream = 'remits' AND c.event_key IN ('18', '19', '20');
+ WHERE a.stream = 'remits' AND c.event_key IN ('18', '19', '20') ORDER BY 1;
 BEGIN;
 UPDATE risk_alert.unfiled_verdict SET decided_at = decided_at - interval '1 minute';
 SELECT name FROM risk_alert.protection_causes WHERE stream = 'remits' AND name = 'overdue_reviews';

@@ -158,7 +158,7 @@ BEGIN
     INSERT INTO risk_alert.alert (alert_id, stream_id, stream, event_key, lead_rule, event_time, last_event_time, score,
                                   decision, severity, rules, reasons, features, rule_set_version)
         SELECT e.alert_id, s.stream_id, s.name, key, 'review_within', at, at, 0, 'review', 'low', '{}',
-               '[{"rule": "review_within", "points": 0, "text": "the payment has waited for a verdict"}]', '{}', s.version
+               '[{"rule": "review_within", "points": 0, "text": "the payment has waited for a verdict, or has lost its approval"}]', '{}', s.version
           FROM event e;
 END
 $$;
