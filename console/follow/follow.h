@@ -91,9 +91,6 @@ extern const char *fo_literal(const char *value);
 /* Run a statement that changes something; in a dry run, print it instead */
 extern void fo_change(PGconn *conn, const char *format,...) __attribute__((format(printf, 2, 3)));
 
-/* Run one statement on the risk server in a savepoint.  Returns NULL, or why it has failed. */
-extern const char *fo_try(const char *sql);
-
 /* Report why the tables cannot be followed, and what to do */
 extern void fo_obstacle(const char *problem, const char *remedy);
 

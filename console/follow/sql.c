@@ -90,21 +90,6 @@ fo_change(PGconn *conn, const char *format,...)
 }
 
 const char *
-fo_try(const char *sql)
-{
-	PGresult   *result;
-	const char *failure;
-
-	(void) fo_query(follow.target, "SAVEPOINT attempt", NULL);
-	result = keep(PQexecParams(follow.target, sql, 0, NULL, NULL, NULL, NULL, 0));
-	if (PQresultStatus(result) == PGRES_COMMAND_OK)
-		return NULL;
-	failure = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
-	(void) fo_query(follow.target, "ROLLBACK TO attempt", NULL);
-	return failure != NULL ? failure : "no answer";
-}
-
-const char *
 fo_format(const char *format,...)
 {
 	Text		text = {0};

@@ -74,11 +74,10 @@ fo_find_table(FoTable *table)
 		fo_obstacle(fo_format("%s still has the name %s on the risk server", table->name, table->here),
 					"Run this command without --dry-run. If another table has the new name there, rename that one.");
 
-	/* the copy replaces reservations, so decide() can go on */
+	/* confirm() merges the copy into the rows that are here, which keep their decisions */
 	if (!table->subscribed && fo_exists(follow.target, FO_HAS_TABLE, table->name) &&
-		fo_exists(follow.target, fo_format("SELECT FROM %s %s LIMIT 1", table->name,
-										   fo_exists(follow.target, HAS_TRIGGER, table->name, "confirm") ?
-										   "WHERE risk_reserved_until IS NULL" : "")))
+		!fo_exists(follow.target, HAS_TRIGGER, table->name, "confirm") &&
+		fo_exists(follow.target, fo_format("SELECT FROM %s LIMIT 1", table->name)))
 		fo_obstacle(fo_format("%s has rows on the risk server, with which the copy could collide", table->name),
 					fo_format("TRUNCATE %s -- there, after saving what you need", table->name));
 }

@@ -58,3 +58,4 @@ ALTER TABLE risk_alert.alert_change DROP CONSTRAINT alert_change_action_check,
     ADD CONSTRAINT alert_change_action_check
         CHECK (action IN ('acknowledged', 'assigned', 'unassigned', 'noted', 'resolved', 'reopened', 'escalated', 'snoozed',
                           'unsnoozed', 'cleared', 'uncleared', 'approved', 'denied', 'withdrawn'));
+ALTER TABLE IF EXISTS risk_alert.followed ADD COLUMN definition jsonb;

@@ -32,6 +32,7 @@
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "rules/newrow/assumed.h"
+#include "screen/json/followed.h"
 #include "screen/json/store.h"
 #include "screen/row/errcodes.h"
 #include "screen/row/options.h"
@@ -93,6 +94,7 @@ ra_payable(PG_FUNCTION_ARGS)
 	keys = ra_texts(PG_GETARG_ARRAYTYPE_P(1), "a key", &n);
 	InitMaterializedSRF(fcinfo, 0);
 	columns = TupleDescGetAttInMetadata(result->setDesc);
+	ra_followed_catch_up(fcinfo);
 	begin_run(&run);
 	for (int i = 0; i < n; i++)
 	{

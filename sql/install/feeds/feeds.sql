@@ -7,7 +7,8 @@ CREATE TABLE risk_alert.followed (
     differs_in  oid,
     labels      text[],
     gone_labels text[],
-    write_back  name
+    write_back  name,
+    definition  jsonb
 );
 COMMENT ON TABLE risk_alert.followed IS 'tables that risk-alert-console follow has subscribed to';
 COMMENT ON COLUMN risk_alert.followed.relation IS 'the table, which may be gone';
@@ -17,6 +18,7 @@ COMMENT ON COLUMN risk_alert.followed.differs_in IS 'the subscription whose sour
 COMMENT ON COLUMN risk_alert.followed.labels IS 'the labels of the enums in its columns at the source';
 COMMENT ON COLUMN risk_alert.followed.gone_labels IS 'those that they no longer have';
 COMMENT ON COLUMN risk_alert.followed.write_back IS 'the column that takes verdicts at the source, or NULL';
+COMMENT ON COLUMN risk_alert.followed.definition IS 'its defaults and constraints at the source, as last applied';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.followed', '');
 
 CREATE FUNCTION risk_alert.confirm() RETURNS trigger

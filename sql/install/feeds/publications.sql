@@ -219,10 +219,11 @@ AS $$
                              JOIN pg_catalog.pg_type b ON b.oid = COALESCE(NULLIF(y.typbasetype, 0), y.oid)
                             WHERE a.attrelid = t.oid AND a.attnum > 0 AND a.attgenerated = '' AND u.relname IS NOT NULL
                               AND u.listed ? a.attname IS NOT FALSE) AS types,
-                          %4$s AS attached_rows
+                          %4$s AS attached_rows, %5$s AS definition
                      FROM tables t LEFT JOIN published u USING (nspname, relname) LEFT JOIN unpublished_partitions o USING (root),
                           LATERAL (SELECT ARRAY(SELECT DISTINCT unnest(t.columns || t.former_columns) ORDER BY 1)) k (seen)
-                   ) f$query$, tables, publications, slot, risk_alert_internal._attached_rows_test())
+                   ) f$query$, tables, publications, slot, risk_alert_internal._attached_rows_test(),
+                  risk_alert_internal._definition_sql('t.oid'))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publication_query(text, text[], name) IS
     'internal: the query that asks a source for the rows of publication_fault';
@@ -338,6 +339,9 @@ BEGIN
        FROM jsonb_array_elements(faults) a JOIN risk_alert.followed f ON f.relation = (a ->> 'relation')::oid
        JOIN pg_subscription_rel b ON (b.srsubid, b.srrelid) = (subid, f.relation)
       WHERE jsonb_typeof(a -> 'types') = 'array';
+    PERFORM risk_alert_internal._follow_definition(f, a -> 'definition')
+       FROM jsonb_array_elements(faults) a JOIN risk_alert.followed f ON f.relation = (a ->> 'relation')::oid
+      WHERE a -> 'shape' <> 'null';
     RETURN QUERY
         SELECT f.relation FROM risk_alert.followed f
          WHERE f.differs_in IS DISTINCT FROM subid AND risk_alert_internal._is_comparable(subid, f.relation)

@@ -98,7 +98,7 @@ COMMENT ON FUNCTION risk_alert_internal._replaced_verdicts(text) IS 'internal: t
 -- Builds the statement that writes a verdict to the source, and returns whether the row there still lacks it.  Returns
 -- NULL if the row is gone, or if an approved row is a draft again.  An approval is written only if the source still has
 -- the values that the rules read here, since the feed may be behind.
-CREATE FUNCTION risk_alert_internal._write_back_statement(subid oid, s risk_alert.stream, r risk_alert.review) RETURNS text
+CREATE FUNCTION risk_alert_internal._write_back_statement(subid oid, s risk_alert.stream, key text, state text) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET datestyle = 'ISO'
@@ -107,7 +107,7 @@ AS $$
 DECLARE
     fullname CONSTANT text := risk_alert_internal._qualified(s.relation);
     target CONSTANT name := risk_alert_internal._write_back_column(s.relation);
-    lacks CONSTANT text := format('COALESCE(%I::text, ''review'') = ANY (%L::text[])', target, risk_alert_internal._replaced_verdicts(r.state));
+    lacks CONSTANT text := format('COALESCE(%I::text, ''review'') = ANY (%L::text[])', target, risk_alert_internal._replaced_verdicts(state));
     sql record;     -- expressions that write the conditions for the source
     tests jsonb;
 BEGIN
@@ -116,7 +116,7 @@ BEGIN
     EXECUTE format('LOCK TABLE %s IN ACCESS SHARE MODE', fullname);
     SELECT string_agg(format('format(''%%I = %%L'', %L, t.%1$I)', c.name), ', ') FILTER (WHERE c.is_key) AS key,
            string_agg(format(', format(''(%%I = %%L) IS NOT FALSE'', %L, t.%1$I)', c.name), '')
-               FILTER (WHERE r.state = 'approved' AND c.is_used AND NOT c.is_key AND c.name <> target
+               FILTER (WHERE state = 'approved' AND c.is_used AND NOT c.is_key AND c.name <> target
                          AND (y.typcategory IN ('N', 'S') OR y.typname = 'uuid')) AS terms
       INTO sql FROM risk_alert_internal._fed_columns(subid, s.relation) c
       JOIN pg_type y ON y.oid = risk_alert_internal._column_base_type(s.relation, c.name);
@@ -125,25 +125,56 @@ BEGIN
     END IF;
     tests := risk_alert_internal._query_as_owner(s.relation, format(
         'SELECT jsonb_build_array(min(concat_ws('' AND '', %s)), min(concat_ws('' AND '', ''true''%s))) FROM %s t WHERE %s%s',
-        sql.key, sql.terms, fullname, risk_alert_internal._row_by_key(s, quote_literal(r.event_key)),
-        CASE WHEN r.state = 'approved' THEN ' AND NOT ' || (risk_alert_internal._state_conditions(s.stream_id)).is_draft END));
+        sql.key, sql.terms, fullname, risk_alert_internal._row_by_key(s, quote_literal(key)),
+        CASE WHEN state = 'approved' THEN ' AND NOT ' || (risk_alert_internal._state_conditions(s.stream_id)).is_draft END));
 
     -- Reset search_path, so that the source's triggers get their usual one.  Turn row_security off, so that a policy
     -- which could hide the row raises an error.
     RETURN CASE WHEN tests ->> 0 IS NOT NULL THEN format(
         'RESET search_path; SET row_security = off; UPDATE %1$s SET %2$I = %3$L WHERE %4$s AND %5$s AND %6$s; '
         'SELECT pg_catalog.to_jsonb(EXISTS (SELECT FROM %1$s WHERE %4$s AND %5$s))', fullname, target,
-        CASE r.state WHEN 'approved' THEN 'approve' WHEN 'denied' THEN 'deny' ELSE 'review' END, lacks, tests ->> 0, tests ->> 1) END;
+        CASE state WHEN 'approved' THEN 'approve' WHEN 'denied' THEN 'deny' ELSE 'review' END, lacks, tests ->> 0, tests ->> 1) END;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._write_back_statement(oid, risk_alert.stream, risk_alert.review) IS
+COMMENT ON FUNCTION risk_alert_internal._write_back_statement(oid, risk_alert.stream, text, text) IS
     'internal: the statement that writes a verdict at the source';
+
+-- Writes a verdict to the source, and returns why that has failed, or NULL.  "state" is that of a review.
+--
+-- Verdicts are held back until the stream has a life cycle, since changed terms go unnoticed without one.  They are
+-- also held back unless this server holds the slot, so that a copy of it does not write to the production source.
+CREATE FUNCTION risk_alert_internal._write_back(s risk_alert.stream, key text, state text) RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    subid CONSTANT oid := (risk_alert_internal._subscriptions_of(s.relation)).subids[1];
+BEGIN
+    IF risk_alert_internal._write_back_column(s.relation) IS NULL THEN
+        RETURN NULL;    -- it has been switched off
+    ELSIF NOT EXISTS (SELECT FROM pg_subscription b WHERE b.oid = subid AND b.subenabled) THEN
+        RETURN 'no enabled subscription feeds the table';
+    ELSIF risk_alert_internal._has_passed(subid, '0/0') IS NULL THEN
+        RETURN 'the feed is not connected, so another server may hold its slot';
+    ELSIF NOT risk_alert_internal._has_lifecycle(s.stream_id) THEN
+        RETURN 'the stream has no life cycle';
+    ELSIF risk_alert_internal._ask_source(subid, risk_alert_internal._write_back_statement(subid, s, key, state)) = 'true' THEN
+        RETURN 'the source''s row has other values than were approved, or a trigger there ignores the UPDATE';
+    END IF;
+    RETURN NULL;
+EXCEPTION WHEN OTHERS OR query_canceled THEN
+    RETURN left(SQLERRM, 500);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._write_back(risk_alert.stream, text, text) IS 'internal: writes a verdict at the source';
+
+CREATE FUNCTION risk_alert_internal._retry_time(since timestamptz) RETURNS timestamptz
+    LANGUAGE sql VOLATILE STRICT PARALLEL SAFE
+    RETURN pg_catalog.clock_timestamp() + LEAST(GREATEST((pg_catalog.now() - since) / 10, '1 s'), '30 s');
+COMMENT ON FUNCTION risk_alert_internal._retry_time(timestamptz) IS 'internal: when to try again to write a verdict of this time';
 
 -- Sends the next due verdict to its source; one step of src/worker/jobs/stepwise.c.  No row is locked while it waits
 -- for the source, so it checks send_at to see whether the feed has asked for the verdict again meanwhile.
---
--- Verdicts are held back until the stream has a life cycle, since changed terms go unnoticed without one.  They are
--- also held back while the subscription is disabled, as in a clone that must not write to the production source.
 CREATE FUNCTION risk_alert_internal._write_back_next() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -151,30 +182,15 @@ AS $$
 DECLARE
     r CONSTANT risk_alert.review := (SELECT t FROM risk_alert.review t WHERE t.send_at <= clock_timestamp()
                                       ORDER BY t.error IS NOT NULL, t.send_at LIMIT 1);
-    s CONSTANT risk_alert.stream := (SELECT t FROM risk_alert.stream t WHERE t.stream_id = r.stream_id);
-    subid oid;
     failure text;
 BEGIN
-    IF r.stream_id IS NULL THEN
-        RETURN false;
+    IF r.stream_id IS NULL OR r.error IS NOT NULL AND r.send_at > (SELECT min(u.send_at) FROM risk_alert.unsent_decision u) THEN
+        RETURN risk_alert_internal._send_next_decision();
     END IF;
-    BEGIN
-        subid := (risk_alert_internal._subscriptions_of(s.relation)).subids[1];
-        IF risk_alert_internal._write_back_column(s.relation) IS NULL THEN
-            NULL;       -- it has been switched off
-        ELSIF NOT EXISTS (SELECT FROM pg_subscription b WHERE b.oid = subid AND b.subenabled) THEN
-            failure := 'no enabled subscription feeds the table';
-        ELSIF NOT risk_alert_internal._has_lifecycle(s.stream_id) THEN
-            failure := 'the stream has no life cycle';
-        ELSIF risk_alert_internal._ask_source(subid, risk_alert_internal._write_back_statement(subid, s, r)) = 'true' THEN
-            failure := 'the source''s row has other values than were approved, or a trigger there ignores the UPDATE';
-        END IF;
-    EXCEPTION WHEN OTHERS OR query_canceled THEN
-        failure := left(SQLERRM, 500);
-    END;
+    SELECT risk_alert_internal._write_back(s, r.event_key, r.state) INTO failure FROM risk_alert.stream s WHERE s.stream_id = r.stream_id;
     UPDATE risk_alert.review t
        SET error = failure,
-           send_at = CASE WHEN failure IS NOT NULL THEN clock_timestamp() + LEAST(GREATEST((now() - COALESCE(t.decided_at, t.waiting_since)) / 10, '1 s'), '30 s') END
+           send_at = CASE WHEN failure IS NOT NULL THEN risk_alert_internal._retry_time(COALESCE(t.decided_at, t.waiting_since)) END
      WHERE (t.stream_id, t.event_id, t.send_at, t.generation) = (r.stream_id, r.event_id, r.send_at, 0);
     RETURN true;
 END

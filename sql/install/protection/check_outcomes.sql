@@ -163,10 +163,13 @@ BEGIN
                     ELSE 'An attempt has failed.' END,
                'Correct that; the verdicts are then written by themselves. A life cycle comes from risk_alert.set_lifecycle().'
           FROM risk_alert.stream s
-          JOIN (SELECT DISTINCT ON (t.stream_id) t.* FROM risk_alert.review t
-                 WHERE t.send_at IS NOT NULL AND CASE WHEN t.error IS NULL THEN t.send_at ELSE COALESCE(t.decided_at, t.waiting_since) END
-                       < now() - interval '15 seconds'
-                 ORDER BY t.stream_id, t.error IS NULL, t.decided_at, t.event_id) r USING (stream_id)
+          JOIN (SELECT DISTINCT ON (t.stream_id) t.*
+                  FROM (SELECT v.stream_id, v.event_key, v.error, v.send_at, COALESCE(v.decided_at, v.waiting_since) AS since
+                          FROM risk_alert.review v WHERE v.send_at IS NOT NULL
+                         UNION ALL
+                        SELECT u.stream_id, u.event_key, u.error, u.send_at, u.since FROM risk_alert.unsent_decision u) t
+                 WHERE CASE WHEN t.error IS NULL THEN t.send_at ELSE t.since END < now() - interval '15 seconds'
+                 ORDER BY t.stream_id, t.error IS NULL, t.since, t.event_key) r USING (stream_id)
          UNION ALL
         -- Report a run of NULLs that chance would give less than once in a billion times.  It must be at least 20
         -- long, or 100 if the column has been NULL before.

@@ -543,6 +543,7 @@ BEGIN
         IF risk_alert_internal._is_refused(r.wait) AND wanted = 'deny' THEN
             BEGIN
                 PERFORM risk_alert_internal._deny_unpaid(s.name, key, r.event_time);
+                PERFORM risk_alert_internal._send_decision(s.stream_id, key);
             EXCEPTION WHEN OTHERS THEN
                 NULL;
             END;

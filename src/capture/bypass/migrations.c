@@ -15,6 +15,7 @@
 #include "access/stratnum.h"
 #include "access/table.h"
 #include "access/xlog.h"
+#include "fmgr.h"
 #include "miscadmin.h"
 #include "storage/latch.h"
 #include "utils/fmgroids.h"
@@ -47,6 +48,8 @@ typedef struct Request
 } Request;
 
 static Request *requests = NULL;
+
+PG_FUNCTION_INFO_V1(ra_await_check);
 
 static SysScanDesc begin_scan(const char *table, Oid relid);
 static void end_scan(SysScanDesc scan);
@@ -99,7 +102,17 @@ ra_migrations_subscription(Oid relid)
 	return subscription;
 }
 
-/* Begin a scan of the latest committed rows about "relid" in one of our tables */
+bool
+ra_migrations_follows_any(void)
+{
+	SysScanDesc scan = begin_scan("followed", InvalidOid);
+	bool		found = systable_getnext(scan) != NULL;
+
+	end_scan(scan);
+	return found;
+}
+
+/* Begin a scan of the latest committed rows in one of our tables: those about "relid", or all */
 static SysScanDesc
 begin_scan(const char *table, Oid relid)
 {
@@ -108,7 +121,7 @@ begin_scan(const char *table, Oid relid)
 	ra_check_version();
 	ScanKeyInit(&key, 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(relid));
 	return systable_beginscan(table_open(ra_extension_relid(table), AccessShareLock), InvalidOid,
-							  false, NULL, 1, &key);
+							  false, NULL, OidIsValid(relid) ? 1 : 0, &key);
 }
 
 /* End a scan from begin_scan(), and close its table */
@@ -119,6 +132,14 @@ end_scan(SysScanDesc scan)
 
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
+}
+
+/* _await_check(subscription) */
+Datum
+ra_await_check(PG_FUNCTION_ARGS)
+{
+	ra_migrations_await_check(PG_GETARG_OID(0));
+	PG_RETURN_VOID();
 }
 
 void

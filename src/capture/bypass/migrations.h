@@ -28,6 +28,9 @@ extern List *ra_migrations_aliases(Oid relid);
 /* Return the subscription whose source's migrations a table follows, or InvalidOid */
 extern Oid	ra_migrations_subscription(Oid relid);
 
+/* Has the database a followed table? */
+extern bool ra_migrations_follows_any(void);
+
 /* Have a subscription's source checked, and wait some seconds at most for that */
 extern void ra_migrations_await_check(Oid subscription);
 

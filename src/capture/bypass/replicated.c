@@ -75,6 +75,7 @@ static int	find_event_time(const TriggerData *call);
 static HeapTuple keep_reservation(const TriggerData *call, const RaReplicatedChange *change);
 static const char *read_claim(const TriggerData *call, HeapTuple row);
 static HeapTuple without_marks(const TriggerData *call);
+static HeapTuple keep_denial(const TriggerData *call, HeapTuple row);
 static HeapTuple keep_decided(const TriggerData *call);
 static int	find_result(TupleDesc desc, const Trigger *trigger);
 static bool lists_any_name(Datum result, Relation rel, int attno);
@@ -239,7 +240,7 @@ ra_confirm(PG_FUNCTION_ARGS)
 	PG_END_TRY();
 	replaced = SPI_processed > 0;
 	SPI_finish();
-	return PointerGetDatum(replaced ? NULL : without_marks(call));
+	return PointerGetDatum(replaced ? NULL : keep_denial(call, without_marks(call)));
 }
 
 /* Is the column a timestamp or date?  Among the trigger's arguments, such a column holds no part of a decision. */
@@ -294,6 +295,22 @@ with_text(HeapTuple row, TupleDesc desc, int attno, const char *text)
 	getTypeInputInfo(SPI_gettypeid(desc, attno), &input, &parameter);
 	value = isnull ? 0 : OidInputFunctionCall(input, pstrdup(text), parameter, -1);
 	return heap_modify_tuple_by_cols(row, desc, 1, &attno, &value, &isnull);
+}
+
+/* Mark an inserted row as denied if the source's column for verdicts says so, unless the hook objects */
+static HeapTuple
+keep_denial(const TriggerData *call, HeapTuple row)
+{
+	TupleDesc	desc = RelationGetDescr(call->tg_relation);
+	int			attno = SPI_fnumber(desc, call->tg_trigger->tgargs[1]);
+	RaReplicatedChange change = {call->tg_relation, row, row, "deny", .is_insert = true};
+
+	change.claimed = read_claim(call, row);
+	if (attno <= 0 || !heap_attisnull(row, attno, desc) || change.claimed == NULL ||
+		strcmp(change.claimed, "deny") != 0)
+		return row;
+	ra_replicated_change_hook(&change);
+	return with_text(row, desc, attno, change.decision);
 }
 
 /* Set the field "decision" in the row's jsonb result column, to null if "decision" is NULL; return the new row */

@@ -19,6 +19,7 @@ typedef struct RaReplicatedChange
 	HeapTuple	new;			/* the new row, as it would be if its reservation ended */
 	const char *decision;		/* the row's decision here, or NULL; the hook may replace it */
 	const char *claimed;		/* the decision that the source's row has, or NULL */
+	bool		is_insert;		/* true if there is no old row; "old" is then the new one */
 	bool		is_reserved;	/* true if the old row is a reservation */
 	TimestampTz now;			/* the time to which the event time may advance; 0 if that is a date,
 								 * or part of the key */

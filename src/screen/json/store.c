@@ -20,6 +20,7 @@
 #include "utils/builtins.h"
 #include "utils/date.h"
 #include "utils/datetime.h"
+#include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -34,8 +35,10 @@
 #include "rules/api/event.h"
 #include "rules/api/generated.h"
 #include "rules/load/catalog/config.h"
+#include "screen/json/followed.h"
 #include "screen/json/store.h"
 #include "screen/json/target.h"
+#include "screen/review/fed_rows.h"
 #include "screen/row/errcodes.h"
 #include "screen/row/key.h"
 #include "screen/score/result.h"
@@ -69,8 +72,7 @@ PG_FUNCTION_INFO_V1(ra_update_event);
 PG_FUNCTION_INFO_V1(ra_stored_decision);
 PG_FUNCTION_INFO_V1(ra_canonical_key);
 
-static bool insert_event(const RaTarget *target, const RaTargetSql *insert,
-						 RaAwaitedResult *awaited);
+static RaTarget open_for_decision(FunctionCallInfo fcinfo);
 static bool is_stored_draft(const RaTarget *target, List *fields);
 static bool marks_draft(const RaTarget *target, AttrNumber attno);
 static bool release_draft(const RaTarget *target, List *fields, RaAwaitedResult *awaited);
@@ -85,7 +87,7 @@ static bool is_real_time(Form_pg_attribute att, const RaEventField *field);
 static List *key_of(const RaTarget *target, List *fields);
 static void refuse_column(const RaTarget *target, AttrNumber attno, int code, const char *problem);
 static RaTargetSql insert_statement(const RaTarget *target, List *fields);
-static bool find_stored(const RaTarget *target, List *fields);
+static bool find_stored(const RaTarget *target, List *fields, const char *request);
 static HeapTuple make_answer(const RaTarget *target, TupleDesc desc, const char *result,
 							 bool duplicate);
 static char *key_text(const RaTarget *target);
@@ -97,12 +99,13 @@ static void name_event(void *number);
 Datum
 ra_decide_event(PG_FUNCTION_ARGS)
 {
-	RaTarget	target = open_target_for(fcinfo, 1);
+	RaTarget	target = open_for_decision(fcinfo);
 	RaAwaitedResult awaited = {target.stream_id, CurrentMemoryContext};
 	List	   *fields;
 	RaTargetSql insert;
 	TupleDesc	desc;
 	HeapTuple	answer = NULL;
+	char	   *request = NULL;
 
 	ra_refuse_null(fcinfo, 1, "event");
 	require_marking_screen(&target);
@@ -112,13 +115,32 @@ ra_decide_event(PG_FUNCTION_ARGS)
 	appendStringInfoString(&insert.sql, " RETURNING ");
 	ra_target_append_answer(&target, &insert);
 
+	/* the source may change the row, so its result has a hash by which a retry is recognized */
+	if (target.reserved != 0)
+	{
+		request = psprintf(INT64_FORMAT, DatumGetInt64(DirectFunctionCall2(
+			jsonb_hash_extended, PG_GETARG_DATUM(1), Int64GetDatum(0))));
+		awaited.members = psprintf(", \"request\": \"%s\"", request);
+		awaited.fails_on_timeout = true;
+	}
+
 	SPI_connect();
 	for (int attempt = 0; attempt < ATTEMPTS && answer == NULL; attempt++)
 	{
-		bool		inserted = insert_event(&target, &insert, &awaited);
+		bool		inserted = ra_store_screened(&target, &insert, &awaited);
 
 		if (!inserted && !awaited.refused && is_stored_draft(&target, fields))
 			inserted = release_draft(&target, fields, &awaited);
+		if (!inserted && !awaited.refused)
+			awaited.result = NULL;
+		if (!inserted && !awaited.refused && target.reserved != 0 && target.has_lifecycle &&
+			find_stored(&target, fields, request) && ra_target_decision() == NULL)
+		{
+			char	   *key = key_text(&target);
+
+			ra_followed_judge(&target, key_of(&target, fields), false, &awaited);
+			ra_send_decision(target.stream_id, key);
+		}
 		if (awaited.refused)
 		{
 			char	   *texts[OUT_COLUMNS] = {[OUT_KEY] = awaited.refused_key,
@@ -127,9 +149,9 @@ ra_decide_event(PG_FUNCTION_ARGS)
 			read_result(DirectFunctionCall1(jsonb_in, CStringGetDatum(awaited.result)), texts);
 			answer = SPI_copytuple(BuildTupleFromCStrings(TupleDescGetAttInMetadata(desc), texts));
 		}
-		else if (inserted || find_stored(&target, fields))
+		else if (inserted || find_stored(&target, fields, request))
 			answer = SPI_copytuple(make_answer(&target, desc, inserted ? awaited.result : NULL,
-											   !inserted));
+											   !inserted && awaited.result == NULL));
 	}
 	SPI_finish();
 	if (answer == NULL)
@@ -142,12 +164,15 @@ ra_decide_event(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(answer));
 }
 
-/*
- * Run the INSERT of decide(), and return whether it has stored a row.  In a stream with a life
- * cycle, a payment that is refused or held is an answer too, and not an error.
- */
-static bool
-insert_event(const RaTarget *target, const RaTargetSql *insert, RaAwaitedResult *awaited)
+static RaTarget
+open_for_decision(FunctionCallInfo fcinfo)
+{
+	ra_followed_catch_up(fcinfo);
+	return open_target_for(fcinfo, 1);
+}
+
+bool
+ra_store_screened(const RaTarget *target, const RaTargetSql *insert, RaAwaitedResult *awaited)
 {
 	RaAwaitedResult *outer = ra_awaited_result;
 	MemoryContext cxt = CurrentMemoryContext;
@@ -247,7 +272,7 @@ release_draft(const RaTarget *target, List *fields, RaAwaitedResult *awaited)
 	ra_target_append_where(target, &update, key_of(target, fields));
 	appendStringInfo(&update.sql, " AND (%s) RETURNING ", target->draft);
 	ra_target_append_answer(target, &update);
-	return insert_event(target, &update, awaited);
+	return ra_store_screened(target, &update, awaited);
 }
 
 /* ingest(stream, events): store an array of events, and return the number of new rows */
@@ -693,14 +718,18 @@ insert_statement(const RaTarget *target, List *fields)
 /*
  * Select the stored row that has the event's key.  Returns false if there is none, and raises an
  * error if it has other values.  Of a payload, only the generated columns are compared, since
- * providers change fields such as a count of attempts when they send it again.
+ * providers change fields such as a count of attempts when they send it again.  Nothing is
+ * compared if the row's result has the hash "request", which may be NULL.
  */
 static bool
-find_stored(const RaTarget *target, List *fields)
+find_stored(const RaTarget *target, List *fields, const char *request)
 {
 	RaTargetSql select = {0};
 	List	   *key = key_of(target, fields);
 	int			at = RA_STORED_KEY + list_length(target->key);
+	const char *first;
+	Datum		result;
+	bool		isnull;
 	ListCell   *lc;
 
 	if (target->payload != NULL)
@@ -715,11 +744,14 @@ find_stored(const RaTarget *target, List *fields)
 	ra_target_append_where(target, &select, key);
 	if (key == NIL || ra_target_run(target, &select) == 0)
 		return false;
+	result = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, RA_STORED_RESULT, &isnull);
+	if (request != NULL && !isnull && (first = ra_target_result_field(result, "request")) != NULL &&
+		strcmp(first, request) == 0)
+		return true;
 	foreach(lc, fields)
 	{
 		const RaEventField *field = lfirst(lc);
 		Form_pg_attribute att = ra_target_column(target, field->attno);
-		bool		isnull;
 		Datum		stored = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, at++,
 										   &isnull);
 
@@ -764,7 +796,8 @@ make_answer(const RaTarget *target, TupleDesc desc, const char *result, bool dup
 	if (texts[OUT_DECISION] == NULL && target->screen.result_attno == 0 &&
 		target->screen.on_failure == RA_FAIL_OPEN)
 		texts[OUT_DECISION] = "approve";
-	if (texts[OUT_DECISION] == NULL && !target->has_lifecycle)
+	if (texts[OUT_DECISION] == NULL &&
+		(!target->has_lifecycle || (target->reserved != 0 && duplicate)))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("no screen has decided the event with the key %s", texts[OUT_KEY]),

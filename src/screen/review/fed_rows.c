@@ -7,7 +7,7 @@
  * row that is denied or waits for a verdict, or writes "approve" to such a row.  An approval ends
  * when the payment is released again or gets new terms.  The trigger confirm() calls us before the
  * row is stored, and review.c raises the alert afterwards.  sql/install/feeds/reservations.sql
- * changes the review.
+ * changes the review, and decisions.sql replaces an approval at the source that no review gave.
  */
 #include "postgres.h"
 
@@ -75,6 +75,15 @@ ra_fed_row_changes(RaReplicatedChange *change)
 	if (stream == NULL || (change->decision == NULL && !ra_has_lifecycle(c.stream_id)))
 		return;
 
+	/* a new row, as in a second copy, takes no room if the source has it as denied and unpaid */
+	if (change->is_insert)
+	{
+		if (!ra_has_lifecycle(c.stream_id) || !try_to_classify(&c) || ra_may_be_paid(transition->to) ||
+			transition->forced)
+			change->decision = NULL;
+		return;
+	}
+
 	if (ra_has_lifecycle(c.stream_id) && try_to_classify(&c))
 	{
 		pays = transition->to == RA_PAID && transition->from != RA_PAID;
@@ -113,6 +122,9 @@ ra_fed_row_changes(RaReplicatedChange *change)
 	renewed = change->has_review && follow_review(&c, key, transition->new_terms || reopens);
 	if (renewed && transition->to != RA_PAID)
 		change->decision = "review";
+	else if (transition->to == RA_OPEN && names(change->claimed, RA_APPROVE) &&
+			 (denied || (!stopped && (transition->action == RA_RELEASE || transition->new_terms))))
+		ra_send_decision(c.stream_id, key);
 
 	latest.new_terms = transition->new_terms && transition->to >= RA_OPEN;
 	if (stopped && pays)
@@ -126,6 +138,16 @@ ra_fed_row_changes(RaReplicatedChange *change)
 		latest.reason = "a paid row has become a draft again, which frees its room";
 	else if (transition->leaves_limit)
 		latest.reason = "a paid row has left the entity of a limit, which frees its room";
+}
+
+void
+ra_send_decision(int32 stream_id, const char *key)
+{
+	static SPIPlanPtr plan = NULL;
+
+	(void) ra_review_call(&plan, "SELECT risk_alert_internal._send_decision($1, $2)", 2,
+						  (Oid[]) {INT4OID, TEXTOID},
+						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 }
 
 RaFedChange

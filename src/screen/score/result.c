@@ -40,6 +40,15 @@ is_awaited(const RaScreen *screen)
 		(screen->replaced == NULL || screen->change.transition.from == RA_DRAFT);
 }
 
+/* Is the row denied by the option on_failure, after a timeout of the screen or of a lock? */
+static inline bool
+is_denied_for_time(const RaScreen *screen)
+{
+	return screen->decision == RA_DENY && screen->failure != NULL &&
+		(screen->timed_out || screen->errcode == ERRCODE_LOCK_NOT_AVAILABLE) &&
+		!(screen->scored && screen->score.decision == RA_DENY);
+}
+
 bool
 ra_result_is_wanted(const RaScreen *screen)
 {
@@ -54,6 +63,11 @@ ra_result_record(RaScreen *screen)
 
 	if (!ra_result_is_wanted(screen))
 		return;
+	if (is_awaited(screen) && ra_awaited_result->fails_on_timeout && is_denied_for_time(screen))
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("the payment could not be scored in time"),
+				 errhint("Nothing was decided, so try again.")));
 	initStringInfo(&json);
 	appendStringInfo(&json, "{\"decision\": \"%s\", \"score\": %s, \"reasons\": %s, \"version\": %s",
 					 ra_decision_names[screen->decision],
@@ -70,6 +84,8 @@ ra_result_record(RaScreen *screen)
 		appendStringInfoString(&json, ", \"limit\": ");
 		escape_json(&json, ra_limits_refusing(screen));
 	}
+	if (is_awaited(screen) && ra_awaited_result->members != NULL)
+		appendStringInfoString(&json, ra_awaited_result->members);
 	appendStringInfoChar(&json, '}');
 	screen->result = json.data;
 	if (is_awaited(screen))

@@ -17,6 +17,8 @@ typedef struct RaAwaitedResult
 {
 	int32		stream_id;
 	MemoryContext cxt;
+	const char *members;		/* more JSON for the result, beginning with a comma, or NULL */
+	bool		fails_on_timeout;	/* true to raise an error instead of denying a row for that */
 	char	   *result;			/* out: allocated in cxt */
 	bool		refused;		/* true if the screen has raised an error for the row */
 	char	   *refused_key;	/* the key of that row, or NULL */

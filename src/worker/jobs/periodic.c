@@ -149,7 +149,9 @@ ra_feeds_tick(void)
 		!run_job("SELECT risk_alert_internal._note_feeds()", ra_subscriptions_void))
 		return;
 	next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FEEDS_MS);
-	(void) run_job("SELECT EXISTS (SELECT FROM risk_alert.review WHERE send_at <= now())", ra_write_back_start);
+	(void) run_job("SELECT EXISTS (SELECT FROM risk_alert.review WHERE send_at <= now())"
+				   " OR EXISTS (SELECT FROM risk_alert.unsent_decision WHERE send_at <= now())",
+				   ra_write_back_start);
 
 	/* check the publications as often as an idle subscription pings its source */
 	due = is_due(&next_check,
