@@ -38,11 +38,12 @@ SELECT decision, code, state, limit_name, resets_at BETWEEN now() + '23 hours' A
 :answer spend('checkout', 'nothing');
 :answer cancel('checkout', 'nothing');
 
--- claim: spend() takes a new payment or a smaller amount; a larger one is judged, and a spent payment cannot grow
+-- claim: spend() takes a new payment or a smaller amount; a larger one is judged, and a spent payment cannot change
 :answer spend('checkout', 'c', pay('ann@example.org', 500));
 :answer spend('checkout', 'c', '{"amount": 501}');
 :answer spend('checkout', 'c', '{"card": "c2"}');
-:answer spend('checkout', 'c', '{"amount": 400}');
+:answer reserve('checkout', 'c', '{"amount": 400}');
+:answer spend('checkout', 'c', '{"amount": 400}', forced => true);
 :answer reserve('checkout', 'd', pay('ann@example.org', 500));
 :answer spend('checkout', 'd', '{"amount": 100}');
 :answer reserve('checkout', 'e', pay('ann@example.org', 100));
@@ -69,6 +70,7 @@ SELECT FROM block_party('card', 'stolen'::text, note => 'reported');
 :answer spend('checkout', 'i', '{"amount": 750}');
 :answer spend('checkout', 'j');
 :answer spend('checkout', 'k');
+:answer spend('checkout', 'k', '{"card": null, "email": ""}');
 
 -- claim: spend() is refused where a rollback could undo it, and mistakes are errors
 BEGIN;
@@ -94,6 +96,19 @@ SELECT approve_event('checkout', 'n');
 SELECT key, state, expires_at > now() FROM checkout WHERE key IN ('m', 'n') ORDER BY 1;
 :answer spend('checkout', 'o', pay('max@example.org', 600));
 :answer spend('checkout', 'm');
+
+-- claim: a payment that has waited for its verdict must fit into the window in which it is spent
+:answer reserve('checkout', 'q', pay('quin@example.org', 900));
+SELECT approve_event('checkout', 'q');
+SET session_replication_role = replica;
+UPDATE checkout SET created_at = created_at - interval '25 hours' WHERE key = 'q';
+RESET session_replication_role;
+SELECT FROM alter_limit('checkout', 'daily', within => '23 hours');
+:answer spend('checkout', 'r', pay('quin@example.org', 500));
+:answer spend('checkout', 'q');
+:answer cancel('checkout', 'r');
+:answer spend('checkout', 'q');
+:answer spend('checkout', 's', pay('quin@example.org', 500));
 
 -- claim: a file of rules works on a gate, and nothing takes its life cycle or its screen away
 SELECT import_rules('checkout', stream_rules('checkout') - '{paid,void,screen,parties}'::text[] || '{"deny_at": 90}') > 0;

@@ -122,6 +122,9 @@ BEGIN
     FOR c IN SELECT p.key FROM risk_alert.streams s, jsonb_each(s.parties) p WHERE s.stream = gate ORDER BY 1 LOOP
         EXECUTE format('CREATE INDEX ON %s (%s, created_at)', fullname, c.key);
     END LOOP;
+    FOR c IN SELECT s.entity[1] FROM risk_alert.streams s WHERE s.stream = gate AND _create_gate.parties <> '{}' LOOP
+        EXECUTE format('CREATE INDEX ON %s (%I, currency, created_at)', fullname, c.entity);
+    END LOOP;
     RETURN gate;
 END
 $$;
@@ -165,15 +168,15 @@ COMMENT ON FUNCTION risk_alert.cancel(text, text) IS
     'gives the room of a reserved or spent payment back, and ends its review. Its key cannot be used again. The result is that of reserve()';
 REVOKE ALL ON FUNCTION risk_alert.cancel(text, text) FROM PUBLIC;
 
--- A limit also denies a payment that lacks its entity, for which limit_status() fails.
-CREATE FUNCTION risk_alert_internal._resets_at(gate text, limit_name text, event text) RETURNS timestamptz
+-- A limit also denies a payment that lacks its entity, for which limit_status() fails.  No row is returned then.
+CREATE FUNCTION risk_alert_internal._resets_at(gate text, limit_name text, event text) RETURNS SETOF timestamptz
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    RETURN (SELECT l.frees_at FROM risk_alert.limit_status(gate, limit_name, event::jsonb) l);
+    RETURN NEXT (SELECT l.frees_at FROM risk_alert.limit_status(gate, limit_name, event::jsonb) l);
 EXCEPTION WHEN OTHERS THEN
-    RETURN NULL;
+    RETURN;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resets_at(text, text, text) IS 'internal: when a limit next has more room for a payment, or NULL';

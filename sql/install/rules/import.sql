@@ -371,7 +371,7 @@ BEGIN
         IF relation IS NULL THEN
             RAISE undefined_table USING MESSAGE = format('table %s does not exist', table_name),
                 DETAIL = format('There is no stream "%s" yet, so the import would watch that table.', stream_name),
-                HINT = 'Create the table first, or name another one in the attribute "table".';
+                HINT = 'Create the table or the gate first, or name another one in the attribute "table".';
         END IF;
         PERFORM risk_alert.watch(relation, rules ->> 'event_time', rules ->> 'key', name => stream_name);
     END IF;

@@ -63,7 +63,7 @@ BEGIN
             DETAIL = format('Since version %s, %s changed %s.', seen, (
                 SELECT COALESCE(string_agg(DISTINCT v.made_by::text, ' and '), 'somebody') FROM risk_alert.rule_set v
                  WHERE v.stream_id = s.stream_id AND v.version > seen AND v.version <= s.version), undone),
-            HINT = format('SELECT * FROM risk_alert.rule_set_diff(%L, %s, %s) -- then take these changes over, or pass overwrite => true',
+            HINT = format('SELECT * FROM risk_alert.rule_set_diff(%L, %s, %s) -- then copy these changes, or pass overwrite => true',
                           s.name, seen, s.version);
     END IF;
 END

@@ -8,7 +8,8 @@
  *
  * reserve() stores the row as reserved, or brings a stored row up to date.  spend() does the same,
  * and then makes the row paid, which has the screen check it once more.  A denied or cancelled
- * payment stays so under its key, since a repeated call must not bring it back.
+ * payment stays so under its key, since a repeated call must not bring it back.  A spent payment
+ * keeps its values, since the provider may have charged them although the application heard nothing.
  */
 #include "postgres.h"
 
@@ -83,15 +84,15 @@ static void cancel(Call *call);
 static bool insert_row(Call *call);
 static bool select_row(Call *call);
 static void renew_row(Call *call);
-static List *changed_fields(const Call *call, bool *only_less);
+static List *changed_fields(const Call *call);
 static bool update_row(Call *call, const char *assignments, List *fields, const char *condition);
 static bool attempt(Call *call, const RaTargetSql *statement);
 static void keep_row(Call *call);
 static void deny(Call *call, const char *code);
 static void read_denied_event(Call *call);
 static Datum make_answer(const Call *call, TupleDesc desc);
-static const char *shoppers_code(const Call *call, const char *decision, const char *limit);
-static char *find_reset(const Call *call, const char *limit);
+static const char *shoppers_code(const Call *call, const char *decision, bool is_limit);
+static bool find_reset(const Call *call, const char **time);
 static char *column_text(const Call *call, int column);
 static char *result_field(const Call *call, const char *name);
 static const char *stored_decision(const Call *call);
@@ -209,13 +210,17 @@ spend(Call *call)
 	const char *payable = call->forced ? " AND state = 'reserved'" :
 		" AND state = 'reserved' AND decision IN ('approve', 'challenge')";
 
+	/* a payment that has waited for a verdict may have left its window, so it counts from now on */
+	const char *spent = call->forced ? "state = 'spent'" : "state = 'spent', created_at = "
+		"CASE WHEN result ? 'reviewed' THEN pg_catalog.now() ELSE created_at END";
+
 	/* the usual case takes one statement */
 	if (call->payment == NULL && !call->forced &&
-		(update_row(call, "state = 'spent'", NIL, payable) || call->decision != NULL))
+		(update_row(call, spent, NIL, payable) || call->decision != NULL))
 		return;
 	reserve(call);
 	if (call->decision == NULL && has_state(call, "reserved"))
-		(void) update_row(call, "state = 'spent'", NIL, payable);
+		(void) update_row(call, spent, NIL, payable);
 }
 
 static void
@@ -273,8 +278,7 @@ select_row(Call *call)
 static void
 renew_row(Call *call)
 {
-	bool		only_less;
-	List	   *fields = changed_fields(call, &only_less);
+	List	   *fields = changed_fields(call);
 	const char *revival = "state = 'reserved', expires_at = DEFAULT, created_at = DEFAULT";
 
 	if (call->forced)
@@ -288,11 +292,8 @@ renew_row(Call *call)
 		return;
 	else if (has_state(call, "spent") || is(column_text(call, ROW_FORCED), "t"))
 	{
-		/* the screen does not stop a change of a forced row */
-		if (!only_less)
+		if (fields != NIL)
 			deny(call, "conflict");
-		else if (fields != NIL)
-			(void) update_row(call, NULL, fields, "");
 	}
 	else if (is(stored_decision(call), "deny"))
 	{
@@ -308,16 +309,15 @@ renew_row(Call *call)
 }
 
 /*
- * Return the payment's fields that differ from the selected row.  *only_less is false if anything
- * but a smaller amount is among them.
+ * Return the payment's fields that differ from the selected row.  An empty field changes nothing,
+ * or else a payment could shed the customer whose limit or block applies to it.
  */
 static List *
-changed_fields(const Call *call, bool *only_less)
+changed_fields(const Call *call)
 {
 	List	   *changed = NIL;
 	ListCell   *lc;
 
-	*only_less = true;
 	foreach(lc, call->fields)
 	{
 		RaEventField *field = lfirst(lc);
@@ -326,12 +326,8 @@ changed_fields(const Call *call, bool *only_less)
 		Datum		stored = SPI_getbinval(call->row, call->desc,
 										   ROW_FIELDS + foreach_current_index(lc), &isnull);
 
-		if (isnull == field->isnull && (isnull || ra_is_same_value(att, stored, field->value)))
-			continue;
-		changed = lappend(changed, field);
-		*only_less &= is(NameStr(att->attname), "amount") && att->atttypid == NUMERICOID &&
-			!isnull && !field->isnull &&
-			DatumGetBool(DirectFunctionCall2(numeric_lt, field->value, stored));
+		if (!field->isnull && (isnull || !ra_is_same_value(att, stored, field->value)))
+			changed = lappend(changed, field);
 	}
 	return changed;
 }
@@ -464,6 +460,7 @@ make_answer(const Call *call, TupleDesc desc)
 		[OUT_LIMIT] = call->limit,
 		[OUT_DUPLICATE] = call->changed || call->decision != NULL ? "false" : "true"
 	};
+	bool		is_limit;
 
 	if (decision == NULL)
 		ereport(ERROR,
@@ -472,9 +469,8 @@ make_answer(const Call *call, TupleDesc desc)
 				 errdetail("Its row was stored in gate \"%s\" while the screen did not run.",
 						   call->target.name),
 				 errhint("Cancel it, and use a new key.")));
-	texts[OUT_CODE] = shoppers_code(call, decision, call->limit);
-	if (call->event != NULL)
-		texts[OUT_RESETS_AT] = find_reset(call, call->limit);
+	is_limit = call->event != NULL ? find_reset(call, &texts[OUT_RESETS_AT]) : call->limit != NULL;
+	texts[OUT_CODE] = shoppers_code(call, decision, is_limit);
 	if (call->row != NULL)
 	{
 		bool		is_denied = is(stored_decision(call), "deny") && !is(column_text(call, ROW_FORCED), "t");
@@ -494,7 +490,7 @@ make_answer(const Call *call, TupleDesc desc)
 
 /* Return a word that a shopper may see.  It tells nothing about rules, lists or sanctions. */
 static const char *
-shoppers_code(const Call *call, const char *decision, const char *limit)
+shoppers_code(const Call *call, const char *decision, bool is_limit)
 {
 	if (call->code != NULL)
 		return call->code;
@@ -509,29 +505,33 @@ shoppers_code(const Call *call, const char *decision, const char *limit)
 	if (call->decision == NULL && result_field(call, "skipped") != NULL &&
 		result_field(call, "reviewed") == NULL)
 		return "try_again";
-	return limit != NULL ? "limit" : "declined";
+	return is_limit ? "limit" : "declined";
 }
 
-/* Return when the limit next has more room for the payment's entity, or NULL */
-static char *
-find_reset(const Call *call, const char *limit)
+/*
+ * Set *time to when the limit next has more room for the payment's entity, or to NULL if never.
+ * Returns false if the limit has denied the payment because it has no entity.
+ */
+static bool
+find_reset(const Call *call, const char **time)
 {
-	Datum		arguments[] = {CStringGetTextDatum(call->target.name), CStringGetTextDatum(limit),
+	Datum		arguments[] = {CStringGetTextDatum(call->target.name), CStringGetTextDatum(call->limit),
 	CStringGetTextDatum(call->event)};
 	RaIdentity	caller;
-	char	   *time;
+	bool		found;
 
 	SPI_connect();
 	ra_become(ra_owner_of(ra_extension_relid("alert")), &caller);
 	if (SPI_execute_with_args("SELECT risk_alert_internal._resets_at($1, $2, $3)", 3,
 							  (Oid[]) {TEXTOID, TEXTOID, TEXTOID}, arguments, NULL, false,
 							  0) != SPI_OK_SELECT)
-		elog(ERROR, "could not find when limit \"%s\" resets", limit);
+		elog(ERROR, "could not find when limit \"%s\" resets", call->limit);
 	ra_unbecome(&caller);
-	time = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
-	time = time != NULL ? MemoryContextStrdup(call->cxt, time) : NULL;
+	found = SPI_processed > 0;
+	*time = found ? SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1) : NULL;
+	*time = *time != NULL ? MemoryContextStrdup(call->cxt, *time) : NULL;
 	SPI_finish();
-	return time;
+	return found;
 }
 
 static char *

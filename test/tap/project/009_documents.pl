@@ -174,7 +174,9 @@ is(join("\n", @long), '', 'lines of at most 120 columns');
 
 my @naming = grep { slurp_file($_) =~ /risk_alert\\?\.over_limit\\?\([^)]/ }
   split /\n/, `find src sql/install console/routes console/web/src -type f \\( -name '*.[ch]' -o -name '*.sql' -o -name '*.ts*' \\)`;
-is(join(' ', sort @naming), 'sql/install/rules/kinds.sql sql/install/rules/limits.sql src/capture/stream.c',
-	"only three files know the text of a limit: to record its kind, to write it, and to find one in the tables of any version");
+is( join(' ', sort @naming),
+	'sql/install/migrate/limits.sql sql/install/rules/kinds.sql sql/install/rules/limit_parts.sql sql/install/rules/limits.sql '
+	  . 'src/capture/stream.c',
+	"only these files know the text of a limit: to convert an old one, record its kind, write it, declare it, and find it");
 
 done_testing();

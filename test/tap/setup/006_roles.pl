@@ -37,7 +37,7 @@ my %helpers = (
 	risk_alert_monitor => ['_shared_actions'],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
 	public => [ qw(_check_setup _go_live _citus_kind _distribution_column _event_id _parties _expression_terms
-		  _currencies _alert_amount _claims_since _rule_kind _parse_screen _trigger_arguments _is_refused
+		  _currencies _alert_amount _claims_since _rule_kind _parse_screen _trigger_arguments _is_refused _is_gate
 		  _currency_of _proposal_conflict _queued _reviews_of_workers _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
