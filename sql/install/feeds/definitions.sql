@@ -78,7 +78,7 @@ DECLARE
 BEGIN
     FOR c IN SELECT a.attname, a.atthasdef, d.new, d.old, COALESCE(replace(m[1], '''''', ''''), m[2]) AS value
                FROM pg_attribute a, LATERAL (SELECT defaults ->> a.attname, former ->> a.attname) d (new, old), regexp_match(d.new, constant) m
-              WHERE a.attrelid = of_table AND a.attnum > 0 AND a.attgenerated = '' AND COALESCE(d.new, d.old) IS NOT NULL
+              WHERE a.attrelid = of_table AND a.attnum > 0 AND (a.attgenerated, a.attidentity) = ('', '') AND COALESCE(d.new, d.old) IS NOT NULL
                 AND a.attname <> ALL (risk_alert_internal._reservation_columns(of_table))
     LOOP
         BEGIN

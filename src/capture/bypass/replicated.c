@@ -297,7 +297,7 @@ with_text(HeapTuple row, TupleDesc desc, int attno, const char *text)
 	return heap_modify_tuple_by_cols(row, desc, 1, &attno, &value, &isnull);
 }
 
-/* Mark an inserted row as denied if the source's column for verdicts says so, unless the hook objects */
+/* Mark an inserted row as denied if its verdict at the source says so, unless it is paid */
 static HeapTuple
 keep_denial(const TriggerData *call, HeapTuple row)
 {

@@ -39,14 +39,15 @@ static const Judging *judging = NULL;
 
 PG_FUNCTION_INFO_V1(ra_judge_stored);
 
-static void catch_up(const RaTarget *target);
 static void update_row(void *arg);
 
 void
 ra_followed_catch_up(FunctionCallInfo fcinfo)
 {
+	static SPIPlanPtr plan = NULL;
 	RaTarget	target;
 	bool		is_gate;
+	int			ms;
 
 	ra_await_update();
 	if (!ra_migrations_follows_any())
@@ -56,19 +57,12 @@ ra_followed_catch_up(FunctionCallInfo fcinfo)
 	table_close(target.rel, AccessShareLock);
 
 	/* a gate must work while the source of its references is down */
-	if (!is_gate)
-		catch_up(&target);
-}
-
-static void
-catch_up(const RaTarget *target)
-{
-	static SPIPlanPtr plan = NULL;
-
+	if (is_gate)
+		return;
+	ms = Max(target.screen.timeout, LEAST_PATIENCE_MS);
 	(void) ra_review_call(&plan, "SELECT risk_alert_internal._catch_up($1, $2)", 2,
 						  (Oid[]) {INT4OID, INT4OID},
-						  (Datum[]) {Int32GetDatum(target->stream_id),
-									 Int32GetDatum(Max(target->screen.timeout, LEAST_PATIENCE_MS))});
+						  (Datum[]) {Int32GetDatum(target.stream_id), Int32GetDatum(ms)});
 }
 
 /* _judge_stored(stream, event_key, anyway): return false if the screen has refused the row */

@@ -223,8 +223,9 @@ is(decide('q1', 30, 1001) . ' ' . decide('q2', 30, 1), 'deny|t deny|f', 'a denie
 is(sql(q{SELECT raised, added, known FROM risk_alert.rescan('payments', filter => $$id = 'p1'$$)}), '0|0|1',
 	'a rescan knows a payment by the alert of its reservation');
 
-at_source(q{ALTER PUBLICATION risk_alert SET TABLE payments WHERE (at IS NULL), "The shop"."it's"});
 decide('filtered', 60, 1);
+at_source(q{ALTER PUBLICATION risk_alert SET TABLE payments WHERE (at IS NULL), "The shop"."it's"});
+like(eval { decide('unknown', 61, 1) } // $@, qr/does not publish all its changes/, 'decide() fails behind a row filter');
 pay('filtered', 60, 1);
 sql(q{UPDATE payments SET risk_reserved_until = now() WHERE id = 'filtered'});
 wait_until($risk, $names, 'feed_filter');
@@ -259,7 +260,7 @@ is(decide('k6', 41, 1), 'deny|f', 'a payment long after its denial counts from w
 
 # ---- the guide's screen that locks only cards ----
 
-my ($narrow) = grep { $_->{text} =~ /entities =>/ } readme_blocks('doc/managed.md');
+my ($narrow) = grep { $_->{text} =~ /entities =>/ } readme_blocks('doc/exact/feeds.md');
 sql(q{CREATE INDEX ON payments (shop, at);
 	SELECT risk_alert.create_feature('payments', 'sold', 'shop', 'count(*)', '1 day');
 	SELECT risk_alert.create_rule('payments', 'shop_limit', 'sold > 1000000', 100)});
@@ -322,9 +323,9 @@ is(at_source($made) . sql('SELECT state FROM risk_alert.protection'), '0off', ' 
 sql(q{TRUNCATE payments, "The shop"."it's"});
 at_source(q{DROP TRIGGER ask_risk ON payments; DELETE FROM payments WHERE id ~ '^old' OR id IN ('later', 'k1')});
 my $all_scored = sql('SELECT count(*) FROM risk_alert.alert_events');
-decide('again', 30, 1);
+sql(q{INSERT INTO payments (id, card, amount) VALUES ('again', 30, 1)});
 pay('again', 30, 1);
-like(run_follow(@tables), qr/^0 /, 'beginning again works while decide() is called');
+like(run_follow(@tables), qr/^0 /, 'beginning again keeps a reservation');
 caught_up($source, $risk);
 is(sql(q{SELECT risk_decision, risk_reserved_until, (SELECT count(*) FROM risk_alert.alert_events) FROM payments WHERE id = 'again'}),
 	"approve||$all_scored", '  and scores no earlier payment again');

@@ -43,10 +43,12 @@ at_source(q{ALTER TABLE payments ADD device text;
 	INSERT INTO payments (id, amount) VALUES (1, 400);
 	ALTER TABLE payments RENAME amount TO total; ALTER TABLE payments RENAME card TO card_id; ALTER TABLE payments RENAME at TO made;
 	INSERT INTO payments (id, card_id, total) VALUES (3, 2, 900)});
+like(($risk->psql('postgres', q{SET statement_timeout = '1s'; SELECT risk_alert.decide('payments', '{"id": 4, "card": 2, "amount": 101}')}))[2],
+	qr/statement timeout/, 'decide() waits while the table cannot be changed');
+$reader->quit;
 is(join(' ', decide('"id": 4, "card_id": 1, "total": 601, "device": "d"'), decide('"id": 5, "card": 1, "amount": 601'),
 		decide('"id": 6, "cardId": 1, "total": 100, "device": "d"')), 'deny deny approve',
-	'a limit holds under the old and the new names while the table cannot be changed');
-$reader->quit;
+	'  and then a limit holds under the old and the new names');
 at_source('UPDATE payments SET channel = NULL WHERE id = 1');
 caught_up($source, $risk);
 is(sql('SELECT id, card_id, total, device FROM payments WHERE risk_reserved_until IS NULL ORDER BY id'), "1|1|400|\n3|2|900|",

@@ -1,11 +1,12 @@
 # On a followed table, reservations last as long as their reviews and follow the life cycle.  Only the risk server decides, and its
-# verdicts reach the source exactly once.
+# verdicts reach the source exactly once.  decide() never answers from a stale copy.
 
 use strict;
 use warnings FATAL => 'all';
 
 use Feed;
 use RiskAlert;
+use Session;
 use Test::More;
 
 my ($source, $risk) = feed_nodes('risk_alert.protection_delay = 1h');
@@ -26,11 +27,17 @@ sub state_of
 	return sql("SELECT state || ' ' || risk_decision FROM risk_alert.reviews JOIN payments ON id = event_key WHERE id = '$_[0]'");
 }
 
-sub decide
+sub decide { my (@payment) = @_; return sql(asking(@payment)); }
+
+# The SQLSTATE and the detail with which a call fails
+sub failure
 {
-	my ($id, $card, $amount) = @_;
-	return sql(qq{SELECT decision FROM risk_alert.decide('payments', '{"id": "$id", "card": $card, "amount": $amount, "status": "open"}')});
+	my $error = ($risk->psql('postgres', "\\set VERBOSITY verbose\n$_[0]"))[2];
+
+	return $error =~ /ERROR:  (\w+): (.*)\n(?:DETAIL:  (.*))?/ ? "$1 " . ($3 // $2) : $error;
 }
+
+sub asking { return qq{SELECT decision FROM risk_alert.decide('payments', '{"id": "$_[0]", "card": $_[1], "amount": $_[2], "status": "open"}')}; }
 
 # Asks, and stores the payment with the answer
 sub submit
@@ -281,6 +288,84 @@ like(run_follow(@table[ 0 .. 3 ]), qr/^0 .*copied 1 row/s, 'a repair copies only
 is(sql(q{SELECT count(risk_reserved_until) FROM payments WHERE card = 60}), 2, '... so the reservations stay');
 like(sql(q{SELECT risk_alert.drain(); SELECT reasons FROM risk_alert.alerts WHERE status = 'open'}), qr/although it had been stopped|over the limit/,
 	'... and it raises the alert that the feed would have');
+
+# ---- no answer from a stale copy ----
+
+$feed = sql('SELECT pid FROM pg_stat_subscription WHERE relid IS NULL');
+kill('STOP', $feed);
+at_source(q{SET synchronous_commit = off; INSERT INTO payments (id, card, amount, status) VALUES ('unseen', 70, 900, 'paid')});
+my $asker = session($risk);
+$asker->query_until(qr/sent/, "\\echo sent\n" . asking('behind', 70, 450) . ";\n");
+wait_until($risk, q{SELECT count(*) FROM pg_stat_activity WHERE query ~ '"behind"' AND wait_event = 'PgSleep'}, '1');
+kill('CONT', $feed);
+answer($asker, 'SELECT 1');
+$asker->quit;
+is(sql(q{SELECT risk_decision FROM payments WHERE id = 'behind'}), 'deny', 'decide() waits for what the source has committed');
+sql('ALTER SUBSCRIPTION risk_alert DISABLE');
+is(failure(asking('stopped', 71, 1)), '40001 No enabled subscription feeds it.', '... and fails while the feed is stopped');
+like(failure(q{SELECT risk_alert.payable('payments', '{15}')}), qr/^40001/, '... as does payable()');
+
+# Another consumer has the slot, as the original of a copied server would
+wait_until($source, 'SELECT NOT active FROM pg_replication_slots');
+sql(q{ALTER SUBSCRIPTION risk_alert SET (slot_name = 'taken'); ALTER SUBSCRIPTION risk_alert ENABLE});
+verdict('approve', 'default');
+ok(wait_until($risk, q{SELECT error ~ 'another server' FROM risk_alert.review WHERE event_key = 'default'}),
+	'a server without the slot writes no verdict');
+sql(q{ALTER SUBSCRIPTION risk_alert SET (slot_name = 'risk_alert')});
+ok(reaches_source('default', 'approve'), '... until it has the slot');
+
+sql(q{SELECT risk_alert.alter_screen('payments', timeout => '100 ms')});
+my $holder = session($risk);
+answer($holder, q{BEGIN; INSERT INTO payments (id, card, amount, status) VALUES ('holder', 72, 1, 'open')});
+is(failure(asking('slow', 72, 1)), '40001 the payment could not be scored in time', 'a timeout of the screen is an error');
+$holder->quit;
+sql(q{SELECT risk_alert.alter_screen('payments', timeout => '1 min')});
+is(decide('slow', 72, 1), 'approve', '... so a retry is judged');
+
+# ---- decisions that come late, or change ----
+
+change(q{INSERT INTO payments (id, card, amount, status) VALUES ('parked 1', 73, 5000, 'open'), ('parked 2', 74, 600, 'open'),
+                                                                ('parked 3', 74, 400, 'open')});
+is(join(' ', decide('parked 1', 73, 5000), decide('parked 2', 74, 600), decide('parked 3', 74, 400), room(73) + 0, room(74) + 0),
+	'deny review approve 1000 0', 'a payment without a decision is judged when it is asked for, and counts once');
+is(state_of('parked 2'), 'waiting review', '... and can wait for a verdict');
+ok(reaches_source('parked 1', 'deny') && reaches_source('parked 3', 'approve'), '... and the source is told');
+change(q{UPDATE payments SET status = 'paid' WHERE id = 'parked 3'});
+is(decide('parked 3', 74, 400), 'approve', 'a retry gets its first answer after the source has changed the row');
+like(failure(asking('parked 3', 74, 401)), qr/^23505/, '... unless it has other values');
+
+submit("changed $_", $_, 100) foreach 75 .. 78;
+change(q{UPDATE payments SET amount = CASE card WHEN 75 THEN 5000 WHEN 76 THEN 600 ELSE 110 END WHERE card IN (75, 76, 77)});
+sql(q{SELECT risk_alert.block_party('card', 78, note => 'stolen')});
+ok(reaches_source('changed 75', 'deny') && reaches_source('changed 76', 'review'), "a higher amount ends the rules' approval at the source");
+ok(reaches_source('changed 78', 'deny'), '... and so does the block of a party');
+is(sql(q{SELECT risk_alert.drain() \gset
+         SELECT count(*) FROM risk_alert.open_alerts WHERE event_key = 'changed 78'}), 1, '... which raises an alert');
+wait_until($risk, 'SELECT count(*) FROM risk_alert.unsent_decision', '0');
+is(sql(q{SELECT verdict || ' ' || risk_decision FROM payments WHERE card = 77}), 'approve approve', 'one that the rules allow stays approved');
+
+# ---- defaults and constraints ----
+
+at_source(q{ALTER TABLE payments ALTER currency SET DEFAULT 'USD', ADD CONSTRAINT known CHECK (currency <> 'USD') NOT VALID});
+like(failure(asking('dollars', 79, 1)), qr/^23514/, 'a new default and a new constraint apply at once');
+at_source(q{ALTER TABLE payments DROP CONSTRAINT known, ALTER card SET DEFAULT length(current_user)});
+is(decide('dollars', 79, 1) . sql('SELECT currency FROM payments WHERE card = 79'), 'approveUSD', '... and a dropped one ends at once');
+like(failure(q{SELECT risk_alert.decide('payments', '{"id": "no card", "amount": 1, "status": "open"}')}), qr/^23514/,
+	'a value that rules read must be passed if its default is not constant');
+
+# ---- beginning again ----
+
+my $rooms = q{SELECT string_agg(trim_scale(risk_alert.limit_left('payments', 'daily', jsonb_build_object('card', c)))::text, ' ')
+                FROM unnest('{1, 73, 74, 79}'::int[]) c};
+is(sql($rooms), '0 1000 0 999', 'a denial that was paid, one that was not, payments and a reservation');
+run_follow('--drop');
+like(failure(asking('dropped', 80, 1)), qr/^40001/, 'decide() fails until the tables are copied again');
+like(run_follow(@table[ 0 .. 3 ]), qr/^0 /, 'a table with reservations need not be emptied');
+is(sql($rooms), '0 1000 0 999', '... so all of them count as before');
+run_follow('--drop');
+sql('TRUNCATE payments');
+run_follow(@table[ 0 .. 3 ]);
+is(sql($rooms), '0 1000 0 1000', 'if it is emptied, denials come back from the source');
 
 $risk->stop;
 $source->stop;

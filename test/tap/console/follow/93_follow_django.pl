@@ -28,7 +28,7 @@ sub application
 	return $output;
 }
 
-my @blocks = readme_blocks('doc/managed.md');
+my @blocks = readme_blocks('doc/exact/feeds.md');
 my ($options) = map { $_->{text} =~ /(--table .*--write-back \w+)/ } @blocks;
 my ($setup) = grep { $_->{text} =~ /set_lifecycle/ } @blocks;
 
