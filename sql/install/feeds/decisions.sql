@@ -103,6 +103,9 @@ BEGIN
                         WHERE o.decision IS NOT DISTINCT FROM p.decision) THEN
                 RAISE object_not_in_prerequisite_state USING MESSAGE = 'the screen does not mark the payment';
             END IF;
+            -- the feed has cleared the approval, so the screen has not seen that there was one
+            PERFORM risk_alert_internal._withdraw_approval(s.stream_id, u.event_key, d.event_time, 0, d.decision)
+               FROM risk_alert_internal._stored_decision(s.name, u.event_key) d WHERE p.decision IS NULL AND d.decision IN ('review', 'deny');
             PERFORM risk_alert_internal._send_decision(s.stream_id, u.event_key);
             RETURN NULL;
         EXCEPTION WHEN OTHERS THEN

@@ -76,6 +76,8 @@ BEGIN
         UPDATE risk_alert.review t SET send_at = risk_alert_internal._send_time(of_stream)
          WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, r.event_id, 0);
     END IF;
+    PERFORM risk_alert_internal._withdraw_approval(of_stream, key, t.event_time, 0, 'review') FROM risk_alert.review t
+      WHERE r.state = 'approved' AND (t.stream_id, t.event_id, t.generation) = (of_stream, r.event_id, 0) AND t.state <> 'approved';
     RETURN renews IS TRUE;
 END
 $$;

@@ -192,6 +192,11 @@ change(q{UPDATE payments SET verdict = 'review' WHERE id = '15'});
 ok(reaches_source(15, 'approve'), 'saving a stale copy has the verdict written again');
 is(state_of(14), 'waiting review', 'the changed payment waits again');
 is(sql(q{SELECT count(*) FROM risk_alert.open_alerts WHERE event_key = '14'}), 1, '... and has an alert');
+submit('raised', 70, 100);
+change(q{UPDATE payments SET amount = 600 WHERE id = 'raised'});
+ok(wait_until($risk, q{SELECT string_agg(event_key || ' ' || decision, ', ' ORDER BY event_key) FROM risk_alert.alerts_since(changes => true)
+                       WHERE event = 'withdrawn'}, '14 review, raised review'),
+	'... and applications hear of that, also if the rules had given the approval');
 verdict('deny', 14);
 ok(reaches_source(14, 'deny'), '... and gets another verdict');
 is(at_source(q{SELECT string_agg(id || ' ' || verdict, ', ' ORDER BY id, verdict DESC) FROM written}),
