@@ -29,7 +29,9 @@ our @EXPORT = qw(released_versions sampled_versions is_since create_released rel
 # the column can be *.  If it is the column, the rows of that stream are not compared at all.
 my @converted = (
 	'rules guests condition', 'stream_references guests match', 'stream_references guests order_by',
-	'rule_set_history guests definition', 'rules * alert_on_refusal', 'limits * filter', 'limits spendings amount');
+	'rule_set_history guests definition',
+	'rule_set_history topups *',    # its limit gets a screen, which makes a version
+	'rules * alert_on_refusal', 'limits * filter', 'limits spendings amount');
 
 # released_versions([first]): the released versions, oldest first
 sub released_versions
