@@ -23,7 +23,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         model: inputs; model_file: content names; proposal: change base definition screens;
         dropped_screen: screens decision; stream_option: label amount_sql parties party_kinds draft paid void forced;
         rule: condition former_condition reason entity_sql;
-        rule_set: definition screens; declaration: arguments context; spelling: typed;
+        followed: definition; rule_set: definition screens; declaration: arguments context; spelling: typed;
         audit_entry: kind object action detail'),
     ('exempt: published sanctions lists', 'sanctioned_names: list entry name main_name kind rare_words birth_dates countries
         programmes identifiers identifier_keys; sanctions_cause: entry name; sanctions_list: list last_entries;
@@ -33,7 +33,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('exempt: messages without values of events', 'delivery: last_error reached; destination: last_error;
         queue_lane: denied reason_plain; rule: suspended_for_plain; accepted_cause: cause; lapse: description detail remedy;
         rule_stat: last_error_plain; stream_stat: problem last_skip_plain problem_plain'),
-    ('exempt: errors that are kept only while work waits', 'queue_lane: reason; review: obstacle error'),
+    ('exempt: errors that are kept only while work waits', 'queue_lane: reason; review: obstacle error;
+        unsent_decision: event_key error'),
     ('exempt: names of objects and roles', 'alarm: rule list; destination: name streams rules;
         alert: stream lead_rule rules first_rules; alert_event: rules;
         case_file: stream; case_alert: node; case_change: detail; case_subject: name; party_action: action stream subject;

@@ -140,7 +140,8 @@ foreach my $names ([ 'stores RENAME TO taken', 'taken RENAME TO stores' ],
 }
 
 at_source('ALTER TABLE payments ADD cents numeric, DROP total; INSERT INTO payments (id, cents) VALUES (12, 5000)');
-like(refusal('{"id": 13, "cents": 5000}'), qr/no column for field "cents"/, 'a field that may replace a column in use is not ignored');
+like(eval { sql(q{SELECT risk_alert.ingest('payments', '[{"id": 13, "cents": 5000}]')}) } // $@, qr/no column for field "cents"/,
+	'a field that may replace a column in use is not ignored');
 like(run_follow(@tables), qr/^1 .*no column "total" at the source, but a new column/s, '  nor does the command add it');
 at_source('ALTER TABLE payments ADD total numeric');
 caught_up($source, $risk);
