@@ -346,6 +346,9 @@ ok(reaches_source('changed 75', 'deny') && reaches_source('changed 76', 'review'
 ok(reaches_source('changed 78', 'deny'), '... and so does the block of a party');
 is(sql(q{SELECT risk_alert.drain() \gset
          SELECT count(*) FROM risk_alert.open_alerts WHERE event_key = 'changed 78'}), 1, '... which raises an alert');
+ok(wait_until($risk, q{SELECT string_agg(event_key, ', ' ORDER BY event_key) FROM risk_alert.alert_change
+                        WHERE action = 'withdrawn' AND event_key ~ '^changed'}, 'changed 75, changed 76, changed 78'),
+	'applications hear of each withdrawal');
 wait_until($risk, 'SELECT count(*) FROM risk_alert.unsent_decision', '0');
 is(sql(q{SELECT verdict || ' ' || risk_decision FROM payments WHERE card = 77}), 'approve approve', 'one that the rules allow stays approved');
 
