@@ -19,7 +19,7 @@ COMMENT ON VIEW risk_alert_internal._limits IS 'internal: the rules that are lim
 CREATE VIEW risk_alert.limits AS
     SELECT s.name AS stream, d.name, (d.arguments ->> 'entity') COLLATE "C" AS entity, d.arguments ->> 'amount' AS amount,
            (SELECT f.within FROM risk_alert.feature f
-             WHERE (f.stream_id, f.name::text) = (d.stream_id, d.name) AND (f.since ~ '^(ever|payment) in ') IS NOT TRUE),
+             WHERE f.stream_id = d.stream_id AND f.name::text = d.name AND (f.since ~ '^(ever|payment) in ') IS NOT TRUE),
            d.arguments ->> 'maximum' AS maximum, d.arguments ->> 'since' AS since, d.arguments ->> 'filter' AS filter, r.status,
            d.arguments ->> 'zone' AS zone, d.arguments ->> 'anchor' AS anchor, d.arguments ? 'refunds' AS refunds,
            (d.arguments ->> 'warn_at')::numeric AS warn_at

@@ -64,8 +64,8 @@ SELECT has_function_privilege('clerk', 'risk_alert.create_rule'::regproc, 'EXECU
 SQL
 
 # What has no successor, with the first release that had it
-my %removed = ('recheck()' => '0.2', 'resolve()' => '0.1', rule_firings => '0.3', 'rule_impact()' => '0.2',
-	rule_performance => '0.1');
+my %removed = ('configuration()' => '0.4', 'configure()' => '0.4', 'recheck()' => '0.2', 'resolve()' => '0.1',
+	rule_firings => '0.3', 'rule_impact()' => '0.2', rule_performance => '0.1');
 
 foreach my $version (sampled_versions('0.2'))
 {
