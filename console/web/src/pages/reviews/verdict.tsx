@@ -121,11 +121,7 @@ export function Decision({ payment, note = null, hasHits, isLoading, onDecided, 
           : `is ${PAST[decision]}${rows[0]?.decided ? '' : ' already'}`;
 
       claimed = undefined;
-      toast({
-        message: `${capitalise(paymentText(payment))} ${result}.`,
-        notices,
-        sql,
-      });
+      toast({ message: `${capitalise(paymentText(payment))} ${result}.`, notices, sql });
       onDecided?.();
       await onNext?.();
     } catch (error) {
