@@ -90,6 +90,7 @@ find_link(Oid subscription)
 static bool
 open_link(Link *link, const char *conninfo, TimestampTz deadline)
 {
+	static const char *const keywords[] = {"dbname", "fallback_application_name", NULL};
 	char	   *copy = MemoryContextStrdup(TopMemoryContext, conninfo);
 	PostgresPollingStatusType status = PGRES_POLLING_WRITING;
 
@@ -97,7 +98,7 @@ open_link(Link *link, const char *conninfo, TimestampTz deadline)
 	link->conninfo = copy;
 	link->idle = false;
 	PQfinish(link->conn);
-	link->conn = PQconnectStartParams((const char *[]) {"dbname", "fallback_application_name", NULL},
+	link->conn = PQconnectStartParams(keywords,
 									  (const char *[]) {conninfo, "risk_alert decide", NULL}, 1);
 	while (status != PGRES_POLLING_OK)
 	{

@@ -80,7 +80,8 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 	else
 		*transition = find_transition(screen->rs, screen->rel, old, screen->slot, false, rows);
 
-	if (screen->rs != NULL && transition->to >= RA_OPEN && ra_followed_is_judging(screen->stream_id))
+	if (screen->rs != NULL && transition->to >= RA_OPEN &&
+		ra_followed_is_judging(screen->stream_id))
 		*transition = (RaTransition) {RA_DRAFT, transition->to, RA_RELEASE, transition->forced};
 
 	/* the source has committed a replicated row, so refusing it would only stop the subscription */

@@ -78,8 +78,8 @@ ra_fed_row_changes(RaReplicatedChange *change)
 	/* a new row, as in a second copy, takes no room if the source has it as denied and unpaid */
 	if (change->is_insert)
 	{
-		if (!ra_has_lifecycle(c.stream_id) || !try_to_classify(&c) || ra_may_be_paid(transition->to) ||
-			transition->forced)
+		if (!ra_has_lifecycle(c.stream_id) || !try_to_classify(&c) ||
+			ra_may_be_paid(transition->to) || transition->forced)
 			change->decision = NULL;
 		return;
 	}
