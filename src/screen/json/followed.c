@@ -12,6 +12,7 @@
 #include "access/table.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "utils/builtins.h"
 
 #include "base/trigger_depth.h"
 #include "capture/bypass/migrations.h"
@@ -20,7 +21,8 @@
 #include "runtime/warm_start.h"
 #include "screen/json/followed.h"
 #include "screen/json/store.h"
-#include "screen/review/review.h"
+#include "screen/row/change.h"
+#include "screen/row/query.h"
 
 /* A call waits for the feed as long as the screen's timeout, but at least this long */
 #define LEAST_PATIENCE_MS 5000
@@ -32,10 +34,7 @@ typedef struct Judging
 	List	   *key;
 	bool		anyway;
 	RaAwaitedResult *awaited;
-	int			depth;			/* pg_trigger_depth() of the UPDATE's own triggers */
 } Judging;
-
-static const Judging *judging = NULL;
 
 PG_FUNCTION_INFO_V1(ra_judge_stored);
 
@@ -60,7 +59,7 @@ ra_followed_catch_up(FunctionCallInfo fcinfo)
 	if (is_gate)
 		return;
 	ms = Max(target.screen.timeout, LEAST_PATIENCE_MS);
-	(void) ra_review_call(&plan, "SELECT risk_alert_internal._catch_up($1, $2)", 2,
+	(void) ra_screen_call(&plan, "SELECT risk_alert_internal._catch_up($1, $2)", 2,
 						  (Oid[]) {INT4OID, INT4OID},
 						  (Datum[]) {Int32GetDatum(target.stream_id), Int32GetDatum(ms)});
 }
@@ -83,10 +82,10 @@ ra_judge_stored(PG_FUNCTION_ARGS)
 void
 ra_followed_judge(const RaTarget *target, List *key, bool anyway, RaAwaitedResult *awaited)
 {
-	const Judging *outer = judging;
-	Judging		own = {target, key, anyway, awaited, ra_trigger_depth() + 1};
+	RaLateJudging outer = ra_late_judging;
+	Judging		own = {target, key, anyway, awaited};
 
-	judging = &own;
+	ra_late_judging = (RaLateJudging) {target->stream_id, ra_trigger_depth() + 1};
 	PG_TRY();
 	{
 		/* the application's role may have no more than SELECT and INSERT */
@@ -94,7 +93,7 @@ ra_followed_judge(const RaTarget *target, List *key, bool anyway, RaAwaitedResul
 	}
 	PG_FINALLY();
 	{
-		judging = outer;
+		ra_late_judging = outer;
 	}
 	PG_END_TRY();
 }
@@ -135,9 +134,12 @@ update_row(void *arg)
 	SPI_finish();
 }
 
-bool
-ra_followed_is_judging(int32 stream_id)
+void
+ra_send_decision(int32 stream_id, const char *key)
 {
-	return judging != NULL && judging->target->stream_id == stream_id &&
-		judging->depth == ra_trigger_depth();
+	static SPIPlanPtr plan = NULL;
+
+	(void) ra_screen_call(&plan, "SELECT risk_alert_internal._send_decision($1, $2)", 2,
+						  (Oid[]) {INT4OID, TEXTOID},
+						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 }

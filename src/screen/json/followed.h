@@ -24,7 +24,7 @@ extern void ra_followed_catch_up(FunctionCallInfo fcinfo);
 extern void ra_followed_judge(const RaTarget *target, List *key, bool anyway,
 							  RaAwaitedResult *awaited);
 
-/* Is the screen's present row the one that ra_followed_judge() is updating? */
-extern bool ra_followed_is_judging(int32 stream_id);
+/* Have a payment's decision written to the source, after judging it if it has none */
+extern void ra_send_decision(int32 stream_id, const char *key);
 
 #endif							/* RA_SCREEN_FOLLOWED_H */

@@ -38,7 +38,6 @@
 #include "screen/json/followed.h"
 #include "screen/json/store.h"
 #include "screen/json/target.h"
-#include "screen/review/fed_rows.h"
 #include "screen/row/errcodes.h"
 #include "screen/row/key.h"
 #include "screen/score/result.h"

@@ -20,7 +20,6 @@
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
-#include "screen/json/followed.h"
 #include "screen/payment/event_time.h"
 #include "screen/payment/payment.h"
 #include "screen/payment/payout.h"
@@ -81,7 +80,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 		*transition = find_transition(screen->rs, screen->rel, old, screen->slot, false, rows);
 
 	if (screen->rs != NULL && transition->to >= RA_OPEN &&
-		ra_followed_is_judging(screen->stream_id))
+		ra_is_judged_late(screen->stream_id))
 		*transition = (RaTransition) {RA_DRAFT, transition->to, RA_RELEASE, transition->forced};
 
 	/* the source has committed a replicated row, so refusing it would only stop the subscription */

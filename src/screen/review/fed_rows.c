@@ -22,10 +22,12 @@
 #include "features/define/computed.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
+#include "screen/json/followed.h"
 #include "screen/review/fed_rows.h"
 #include "screen/review/review.h"
 #include "screen/row/key.h"
 #include "screen/row/mark.h"
+#include "screen/row/query.h"
 #include "screen/row/row.h"
 #include "screen/row/setup.h"
 
@@ -140,16 +142,6 @@ ra_fed_row_changes(RaReplicatedChange *change)
 		latest.reason = "a paid row has left the entity of a limit, which frees its room";
 }
 
-void
-ra_send_decision(int32 stream_id, const char *key)
-{
-	static SPIPlanPtr plan = NULL;
-
-	(void) ra_review_call(&plan, "SELECT risk_alert_internal._send_decision($1, $2)", 2,
-						  (Oid[]) {INT4OID, TEXTOID},
-						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
-}
-
 RaFedChange
 ra_fed_change_take(void)
 {
@@ -226,7 +218,7 @@ has_review(int32 stream_id, const char *key)
 {
 	static SPIPlanPtr plan = NULL;
 
-	return ra_review_call(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, 'any')", 2, (Oid[]) {INT4OID, TEXTOID},
+	return ra_screen_call(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, 'any')", 2, (Oid[]) {INT4OID, TEXTOID},
 						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 }
 
@@ -238,7 +230,7 @@ follow_review(const Classifying *classified, const char *key, bool new_terms)
 	const RaReplicatedChange *change = classified->change;
 	RaPaymentState state = classified->transition.to;
 
-	return ra_review_call(&plan, "SELECT risk_alert_internal._follow_review($1, $2, $3, $4, $5, $6)", 6,
+	return ra_screen_call(&plan, "SELECT risk_alert_internal._follow_review($1, $2, $3, $4, $5, $6)", 6,
 						  (Oid[]) {INT4OID, TEXTOID, TEXTOID, BOOLOID, TEXTOID, TIMESTAMPTZOID},
 						  (Datum[]) {Int32GetDatum(classified->stream_id), CStringGetTextDatum(key),
 									 CStringGetTextDatum(state == RA_PAID ? "paid" : state >= RA_OPEN ? "open" : "none"),

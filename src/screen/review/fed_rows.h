@@ -22,9 +22,6 @@ typedef struct RaFedChange
  */
 extern void ra_fed_row_changes(RaReplicatedChange *change);
 
-/* Have a payment's decision written to the source, after judging it if it has none */
-extern void ra_send_decision(int32 stream_id, const char *key);
-
 /* Return and clear the result of the latest ra_fed_row_changes() */
 extern RaFedChange ra_fed_change_take(void);
 

@@ -31,6 +31,7 @@
 #include "screen/review/held.h"
 #include "screen/review/identity.h"
 #include "screen/review/review.h"
+#include "screen/row/query.h"
 
 /*
  * The list hits that a screen has found.  An approval covers them if its alert has the same rules
@@ -108,7 +109,7 @@ use_approval(const RaScreen *screen, const RaReview *approval)
 		char	   *own_key = ra_key_text(&screen->rs->fs, &screen->row);
 
 		ra_settings_leave(level);
-		return ra_review_call(&plan,
+		return ra_screen_call(&plan,
 							  "SELECT risk_alert_internal._use_approval($1, $2, $3, $4, $5, $6)", 6,
 							  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID, TEXTARRAYOID, TEXTOID},
 							  (Datum[]) {Int32GetDatum(screen->stream_id), key, approval->terms,
@@ -116,7 +117,7 @@ use_approval(const RaScreen *screen, const RaReview *approval)
 										 CStringGetTextDatum(own_key != NULL ? own_key : "")});
 	}
 	ra_held_note_branch();
-	return ra_review_call(&elsewhere,
+	return ra_screen_call(&elsewhere,
 						  "SELECT risk_alert_internal._use_approval_on($1, $2, $3, $4, $5, $6)", 6,
 						  (Oid[]) {TEXTOID, TEXTOID, TEXTOID, BYTEAOID, TEXTARRAYOID, TEXTARRAYOID},
 						  (Datum[]) {CStringGetTextDatum(approval->node),
@@ -140,7 +141,7 @@ has_seen(const RaScreen *screen, const RaReview *approval, bool all_rules)
 	Hits		hits = find_hits(screen, approval->terms, all_rules);
 
 	return hits.coverable &&
-		ra_review_call(&plan, "SELECT risk_alert_internal._approval_covers($1, $2, $3, $4)", 4,
+		ra_screen_call(&plan, "SELECT risk_alert_internal._approval_covers($1, $2, $3, $4)", 4,
 					   (Oid[]) {INT4OID, TEXTOID, TEXTARRAYOID, TEXTARRAYOID},
 					   (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(approval->key),
 								  hits.rules, hits.pairs});
@@ -189,7 +190,7 @@ ra_held_was_approved(const RaAlertDraft *draft)
 	static SPIPlanPtr plan = NULL;
 
 	return draft->level.decision == RA_REVIEW &&
-		ra_review_call(&plan, "SELECT risk_alert_internal._attempt_was_approved($1, $2, $3, $4, $5)", 5,
+		ra_screen_call(&plan, "SELECT risk_alert_internal._attempt_was_approved($1, $2, $3, $4, $5)", 5,
 					   (Oid[]) {INT4OID, TEXTOID, TEXTARRAYOID, TEXTARRAYOID, NUMERICOID},
 					   (Datum[]) {Int32GetDatum(draft->stream_id), draft->key, draft->rules, pairs_of(draft),
 								  draft->amount != (Datum) 0 ? draft->amount :
@@ -212,7 +213,7 @@ ra_held_open_review(RaAlertDraft *draft, const char *terms, int len, TimestampTz
 
 	/* an unchanged retry is the same event, whose alert may be resolved; so treat it as new */
 	ra_alert_renew(draft);
-	return ra_review_call(&plan, "SELECT risk_alert_internal._review_refused($1, $2, $3, $4, $5, $6, $7, $8, $9)", 9,
+	return ra_screen_call(&plan, "SELECT risk_alert_internal._review_refused($1, $2, $3, $4, $5, $6, $7, $8, $9)", 9,
 						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, INT8OID, BYTEAOID, TIMESTAMPTZOID, TEXTARRAYOID,
 								   TEXTARRAYOID, BOOLOID},
 						  (Datum[]) {Int32GetDatum(draft->stream_id), draft->key,

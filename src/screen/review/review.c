@@ -38,6 +38,7 @@
 #include "screen/review/verdict.h"
 #include "screen/row/key.h"
 #include "screen/row/mark.h"
+#include "screen/row/query.h"
 #include "screen/row/setup.h"
 #include "screen/row/statements.h"
 
@@ -138,7 +139,7 @@ retire_review(int32 stream_id, const RaReview *review)
 {
 	static SPIPlanPtr plan = NULL;
 
-	(void) ra_review_call(&plan, "SELECT risk_alert_internal._retire_review($1, $2, $3)", 3,
+	(void) ra_screen_call(&plan, "SELECT risk_alert_internal._retire_review($1, $2, $3)", 3,
 						  (Oid[]) {INT4OID, TEXTOID, BOOLOID},
 						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(review->key),
 									 BoolGetDatum(ra_is_tied_to_row(review))});
@@ -261,7 +262,7 @@ announce_withdrawal(int32 stream_id, Relation rel, const Trigger *trigger, Tuple
 		 !ra_is_marked(rel, trigger, old, RA_CHALLENGE)) ||
 		!may_have_review(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return;
-	(void) ra_review_call(&plan,
+	(void) ra_screen_call(&plan,
 						  "SELECT risk_alert_internal._withdraw_approval($1, $2, $3, 0, $4)", 4,
 						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, TEXTOID},
 						  (Datum[]) {Int32GetDatum(stream_id),
@@ -292,7 +293,7 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 
 		has_moved = move_review(stream_id, ra_stored_key(stream, old), key);
 		if (transition->action == RA_END && ra_names_decision(mark, RA_REVIEW))
-			(void) ra_review_call(&plan, "SELECT risk_alert_internal._void_review($1, $2)", 2,
+			(void) ra_screen_call(&plan, "SELECT risk_alert_internal._void_review($1, $2)", 2,
 								  (Oid[]) {INT4OID, TEXTOID},
 								  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 		else if (ra_is_marked(rel, trigger, row, RA_APPROVE))
@@ -341,7 +342,7 @@ note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot
 	terms = ra_stored_terms(&stored, earlier);
 	if (earlier != (Datum) 0 && datumIsEqual(terms, earlier, false, -1))
 		return;
-	(void) ra_review_call(&plan, "SELECT risk_alert_internal._note_terms($1, $2, $3, NULLIF($4, ''))", 4,
+	(void) ra_screen_call(&plan, "SELECT risk_alert_internal._note_terms($1, $2, $3, NULLIF($4, ''))", 4,
 						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, BYTEAOID},
 						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key), terms,
 									 begins && stored.rs->lifecycle.joins_terms ?
@@ -355,7 +356,7 @@ ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values, TupleTable
 	int32		stream_id = rs->fs.stream_id;
 
 	return may_have_review(stream_id) &&
-		ra_review_call(&plan, "SELECT risk_alert_internal._has_other_parties($1, $2, $3)", 3,
+		ra_screen_call(&plan, "SELECT risk_alert_internal._has_other_parties($1, $2, $3)", 3,
 					   (Oid[]) {INT4OID, TEXTOID, BYTEAOID},
 					   (Datum[]) {Int32GetDatum(stream_id),
 								  CStringGetTextDatum(ra_stored_key(ra_read_stream(stream_id, NULL), row)),
@@ -460,7 +461,7 @@ move_review(int32 stream_id, const char *former_key, const char *key)
 	static SPIPlanPtr plan = NULL;
 
 	return strcmp(former_key, key) != 0 &&
-		ra_review_call(&plan, "SELECT risk_alert_internal._move_review($1, $2, $3)", 3,
+		ra_screen_call(&plan, "SELECT risk_alert_internal._move_review($1, $2, $3)", 3,
 					 (Oid[]) {INT4OID, TEXTOID, TEXTOID},
 					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(former_key),
 								CStringGetTextDatum(key)});
@@ -537,7 +538,7 @@ has_review(int32 stream_id, TupleTableSlot *row, const char *state)
 
 	if (!may_have_review(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return false;
-	return ra_review_call(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, $3)", 3,
+	return ra_screen_call(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, $3)", 3,
 						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
 						(Datum[]) {Int32GetDatum(stream_id),
 								   CStringGetTextDatum(ra_stored_key(stream, row)),
@@ -551,7 +552,7 @@ repeat_verdict(int32 stream_id, const char *key)
 	static SPIPlanPtr plan = NULL;
 
 	return may_have_review(stream_id) &&
-		ra_review_call(&plan, "SELECT risk_alert_internal._repeat_verdict($1, $2)", 2,
+		ra_screen_call(&plan, "SELECT risk_alert_internal._repeat_verdict($1, $2)", 2,
 					 (Oid[]) {INT4OID, TEXTOID},
 					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 }
@@ -615,28 +616,10 @@ begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, Time
 
 	if (earlier != NULL && earlier->state == RA_DENIED && earlier->of_attempt)
 		retire_review(stream_id, earlier);
-	replaces = ra_review_call(&plan,
+	replaces = ra_screen_call(&plan,
 							  "SELECT risk_alert_internal._begin_review($1, $2, $3, $4, $5, $6, $7)",
 							  lengthof(types), types, values);
 	return replaces || (ra_key_has_retired(stream_id, key) &&
-						ra_review_call(&continuing, "SELECT risk_alert_internal._continue_review($1, $2)",
+						ra_screen_call(&continuing, "SELECT risk_alert_internal._continue_review($1, $2)",
 									   2, types, values));
-}
-
-bool
-ra_review_call(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values)
-{
-	RaIdentity	caller;
-	bool		isnull;
-	bool		result;
-
-	ra_become(ra_owner_of(ra_extension_relid("review")), &caller);
-	SPI_connect();
-	if (SPI_execute_plan(ra_kept_plan(plan, sql, n, types), values, NULL, false, 0) !=
-		SPI_OK_SELECT)
-		elog(ERROR, "could not execute %s", sql);
-	result = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
-	SPI_finish();
-	ra_unbecome(&caller);
-	return result;
 }

@@ -34,12 +34,6 @@ extern void ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
 extern bool ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values, TupleTableSlot *row);
 
 /*
- * Run a query that returns one boolean, as the extension's owner.  Its plan is kept in *plan.  An
- * error is not caught, and so fails the payment.
- */
-extern bool ra_review_call(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
-
-/*
  * If an earlier payment has left a review under the key of a newly inserted row, retire that review
  * (see identity.c).  "judged" is true if the screen has decided about the row.
  */

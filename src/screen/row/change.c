@@ -8,7 +8,10 @@
  */
 #include "postgres.h"
 
+#include "base/trigger_depth.h"
 #include "screen/row/change.h"
+
+RaLateJudging ra_late_judging;
 
 /* The changes in a stream without a life cycle */
 static const RaRowChange undeclared[] = {
@@ -57,4 +60,10 @@ ra_classify_change(RaWrite write, const RaTransition *declared)
 		.may_use_pass = true, .guards_payout = true, .restores_mark = true, .sets_time = true,
 		.has_terms = true
 	};
+}
+
+bool
+ra_is_judged_late(int32 stream_id)
+{
+	return ra_late_judging.stream_id == stream_id && ra_late_judging.depth == ra_trigger_depth();
 }

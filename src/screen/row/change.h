@@ -58,4 +58,16 @@ typedef struct RaRowChange
 /* Classify a change.  "declared" is its transition in the stream's life cycle, or NULL if none. */
 extern RaRowChange ra_classify_change(RaWrite write, const RaTransition *declared);
 
+/* The running UPDATE by which json/followed.c has a stored row judged as a new payment */
+typedef struct RaLateJudging
+{
+	int32		stream_id;		/* 0 if there is none */
+	int			depth;			/* pg_trigger_depth() of the UPDATE's own triggers */
+} RaLateJudging;
+
+extern RaLateJudging ra_late_judging;
+
+/* Is the screen's present row the one that this UPDATE writes? */
+extern bool ra_is_judged_late(int32 stream_id);
+
 #endif							/* RA_SCREEN_CHANGE_H */

@@ -36,7 +36,6 @@
 #include "rules/score/basis.h"
 #include "rules/score/unknown.h"
 #include "runtime/shmem.h"
-#include "screen/json/followed.h"
 #include "screen/row/mark.h"
 #include "screen/row/row.h"
 #include "screen/row/setup.h"
@@ -213,7 +212,7 @@ pose_question(RaScreen *screen)
 	question->all_features = screen->unguarded || ra_result_is_wanted(screen);
 	question->pending = screen->concurrency == RA_CONCURRENCY_PENDING && !screen->baseline;
 	question->as_new = screen->baseline || question->limits == RA_LIMITS_ONLY ||
-		ra_followed_is_judging(screen->stream_id);
+		ra_is_judged_late(screen->stream_id);
 	question->zone = session_timezone;
 	question->reserves = question->pending && screen->entities.reserved;
 	question->subxact = screen->subxact;
