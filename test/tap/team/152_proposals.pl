@@ -199,7 +199,7 @@ like(errors('maker', q{BEGIN; SET CONSTRAINTS ALL IMMEDIATE; SELECT risk_alert.d
 is( errors('maker', q{BEGIN; SELECT risk_alert.drop_screen('pay'); SELECT risk_alert.add_screen('pay', on_deny => 'error'); COMMIT}),
 	'', 'unless the transaction puts it back');
 my $weaker = as('maker', propose(q{SELECT risk_alert.drop_screen('pay'); SELECT risk_alert.add_screen('pay', on_deny => 'skip')}));
-is(as('checker', "SELECT kind, new FROM risk_alert.proposal_diff($weaker)"), "screen|screen('', '', 'on_deny=skip')",
+is(as('checker', "SELECT kind, new FROM risk_alert.proposal_diff($weaker)"), 'screen|skip',
 	'a proposal shows a change of the screen');
 like(errors('checker', "SELECT FROM risk_alert.backtest_proposal($weaker)"), qr/WARNING: .*changes the screen/,
 	'its backtest says that it leaves that out');
