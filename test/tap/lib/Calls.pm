@@ -49,6 +49,7 @@ my %values = (
 	'pg_lsn' => [ q{'0/1000000'}, q{'0/0'}, q{'FFFFFFFF/FFFFFFFF'} ],
 	'oid' => [ q{'postgres'::regrole}, 0, '4294967295' ],
 	'regclass' => [ q{'payments'}, 0, '4294967295' ],
+	'regclass[]' => [ q{'{payments}'}, q{'{}'}, q{array_fill('payments'::regclass, ARRAY[100000])} ],
 	'regrole' => [ q{'postgres'}, 0, '4294967295' ],
 	'uuid' => [ q{'6ba7b810-9dad-11d1-80b4-00c04fd430c8'}, q{'00000000-0000-0000-0000-000000000000'},
 		q{'ffffffff-ffff-ffff-ffff-ffffffffffff'} ],
