@@ -110,6 +110,53 @@ SELECT FROM alter_limit('checkout', 'daily', within => '23 hours');
 :answer spend('checkout', 'q');
 :answer spend('checkout', 's', pay('quin@example.org', 500));
 
+-- claim: that causes neither a second review nor a refusal for later payments, even if a rule reads the time
+SELECT FROM create_feature('checkout', 'uses', 'card', 'count(*)', '1 hour');
+SELECT FROM create_rule('checkout', 'busy', $$card = 'busy' AND uses > 2$$, decision => 'deny');
+SELECT FROM create_rule('checkout', 'late', $$amount = 33 AND created_at > '2020-01-01 00:00+00'$$, decision => 'review');
+:answer reserve('checkout', 't', pay('tom@example.org', 33, 'busy'));
+:answer spend('checkout', 't2', pay('tom@example.org', 1, 'busy'));
+:answer spend('checkout', 't3', pay('tom@example.org', 1, 'busy'));
+SELECT approve_event('checkout', 't');
+:answer spend('checkout', 't');
+
+-- claim: the same holds for a review that spend() has opened, and reserve() knows of that review
+SELECT FROM create_list('gate_watch');
+SELECT FROM create_rule('checkout', 'watched', $$in_list('gate_watch', card)$$, decision => 'review');
+:answer reserve('checkout', 'u', pay('uma@example.org', 600, 'watched'));
+SELECT FROM list_add('gate_watch', 'watched');
+:answer spend('checkout', 'u');
+DO $$ BEGIN
+    FOR n IN 1 .. 600 LOOP
+        EXIT WHEN EXISTS (SELECT FROM reviews WHERE (stream, event_key) = ('checkout', 'u'));
+        PERFORM pg_sleep(0.1);
+    END LOOP;
+END $$;
+:answer reserve('checkout', 'u', pay('uma@example.org', 600, 'watched'));
+SELECT approve_event('checkout', 'u');
+SET session_replication_role = replica;
+UPDATE checkout SET created_at = created_at - interval '25 hours' WHERE key = 'u';
+RESET session_replication_role;
+SELECT FROM alter_limit('checkout', 'daily', within => '22 hours');
+:answer spend('checkout', 'u2', pay('uma@example.org', 600));
+:answer spend('checkout', 'u');
+:answer cancel('checkout', 'u2');
+:answer spend('checkout', 'u');
+
+-- claim: only a forced spend() passes unchecked, also after a forced reservation
+:answer reserve('checkout', 'v', pay('val@example.org', 5, 'stolen'), forced => true);
+:answer spend('checkout', 'v');
+:answer reserve('checkout', 'w', pay('wim@example.org', 600), forced => true);
+:answer reserve('checkout', 'x', pay('wim@example.org', 600), forced => true);
+UPDATE checkout SET state = 'expired' WHERE key = 'x';
+:answer spend('checkout', 'w');
+:answer spend('checkout', 'x');
+
+-- claim: a change need not repeat the columns that are NOT NULL
+ALTER TABLE checkout ALTER card SET NOT NULL;
+:answer reserve('checkout', 'y', pay('yan@example.org', 100));
+:answer spend('checkout', 'y', '{"amount": 50, "currency": "EUR"}');
+
 -- claim: a file of rules works on a gate, and nothing takes its life cycle or its screen away
 SELECT import_rules('checkout', stream_rules('checkout') - '{paid,void,screen,parties}'::text[] || '{"deny_at": 90}') > 0;
 SELECT stream_rules('checkout') -> 'screen', stream_rules('checkout') ->> 'paid', stream_rules('checkout') -> 'parties';
@@ -121,6 +168,7 @@ ALTER TABLE checkout ENABLE TRIGGER risk_alert_screen;
 
 SELECT FROM unblock_party('card', 'stolen'::text, note => 'found') a, unwatch('checkout', force => true) b;
 DROP TABLE checkout;
+SELECT FROM drop_list('gate_watch');
 DROP FUNCTION pay;
 DROP EXTENSION citext;
 REVOKE CREATE ON SCHEMA public FROM regress_gate_owner;

@@ -29,6 +29,7 @@
 #include "features/define/owner.h"
 #include "features/eval/owner_session.h"
 #include "screen/gates/payment.h"
+#include "screen/review/review_table.h"
 #include "screen/row/errcodes.h"
 
 #define ROW_COLUMNS "result, decision, state, expires_at, forced"
@@ -87,6 +88,8 @@ static void renew_row(Call *call);
 static List *changed_fields(const Call *call);
 static bool update_row(Call *call, const char *assignments, List *fields, const char *condition);
 static bool attempt(Call *call, const RaTargetSql *statement);
+static void count_from_now(Call *call);
+static const RaReview *find_review(const Call *call);
 static void keep_row(Call *call);
 static void deny(Call *call, const char *code);
 static void read_denied_event(Call *call);
@@ -108,6 +111,12 @@ static inline bool
 has_state(const Call *call, const char *state)
 {
 	return call->row != NULL && is(column_text(call, ROW_STATE), state);
+}
+
+static inline bool
+is_approved(const Call *call)
+{
+	return is(stored_decision(call), "approve") || is(stored_decision(call), "challenge");
 }
 
 /* reserve(gate text, key text, payment jsonb, forced bool) */
@@ -180,7 +189,8 @@ run_step(void *arg)
 {
 	Call	   *call = arg;
 
-	call->fields = call->payment != NULL ? ra_gate_fields(&call->target, call->payment, call->forced) : NIL;
+	call->fields = call->payment == NULL ? NIL :
+		ra_gate_fields(&call->target, call->payment, call->forced);
 	call->row = NULL;
 	call->decision = call->code = call->limit = call->event = NULL;
 	call->changed = false;
@@ -194,9 +204,13 @@ run_step(void *arg)
 static void
 reserve(Call *call)
 {
-	if (ra_gate_is_whole(&call->target, call->fields) && (insert_row(call) || call->decision != NULL))
+	/* an INSERT checks NOT NULL before it finds that the key is known */
+	bool		found = ra_gate_lacks_column(&call->target, call->fields) && select_row(call);
+
+	if (!found && ra_gate_is_whole(&call->target, call->fields) &&
+		(insert_row(call) || call->decision != NULL))
 		return;
-	if (select_row(call))
+	if (found || select_row(call))
 		renew_row(call);
 	else if (call->fields == NIL && call->step == spend)
 		deny(call, "unknown");
@@ -210,9 +224,8 @@ spend(Call *call)
 	const char *payable = call->forced ? " AND state = 'reserved'" :
 		" AND state = 'reserved' AND decision IN ('approve', 'challenge')";
 
-	/* a payment that has waited for a verdict may have left its window, so it counts from now on */
-	const char *spent = call->forced ? "state = 'spent'" : "state = 'spent', created_at = "
-		"CASE WHEN result ? 'reviewed' THEN pg_catalog.now() ELSE created_at END";
+	/* the screen has not judged a forced reservation, and does so once that stops being forced */
+	const char *spent = call->forced ? "state = 'spent'" : "state = 'spent', forced = false";
 
 	/* the usual case takes one statement */
 	if (call->payment == NULL && !call->forced &&
@@ -279,7 +292,9 @@ static void
 renew_row(Call *call)
 {
 	List	   *fields = changed_fields(call);
-	const char *revival = "state = 'reserved', expires_at = DEFAULT, created_at = DEFAULT";
+	const char *revival = "state = 'reserved', forced = false, expires_at = DEFAULT, "
+		"created_at = DEFAULT";
+	const RaReview *review;
 
 	if (call->forced)
 	{
@@ -290,7 +305,8 @@ renew_row(Call *call)
 	}
 	else if (has_state(call, "cancelled"))
 		return;
-	else if (has_state(call, "spent") || is(column_text(call, ROW_FORCED), "t"))
+	else if (has_state(call, "spent") ||
+			 (has_state(call, "reserved") && is(column_text(call, ROW_FORCED), "t")))
 	{
 		if (fields != NIL)
 			deny(call, "conflict");
@@ -306,6 +322,12 @@ renew_row(Call *call)
 		(void) update_row(call, revival, fields, "");
 	else if (fields != NIL)
 		(void) update_row(call, NULL, fields, "");
+
+	/* the row does not show a review that spend() has opened, since that UPDATE was rolled back */
+	if (call->step == reserve && !call->forced && call->decision == NULL &&
+		has_state(call, "reserved") && is_approved(call) &&
+		(review = find_review(call)) != NULL && review->state == RA_WAITING)
+		call->decision = "review";
 }
 
 /*
@@ -372,13 +394,16 @@ update_row(Call *call, const char *assignments, List *fields, const char *condit
 
 /*
  * Run a statement that writes the row, and return whether it has.  If the screen refuses or holds
- * the row with an error, that becomes the call's decision.
+ * the row with an error, that becomes the call's decision.  count_from_now() runs in the same
+ * subtransaction, so that its refusal leaves the payment unspent.
  */
 static bool
 attempt(Call *call, const RaTargetSql *statement)
 {
 	MemoryContext cxt = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
+	HeapTuple	before = call->row;
+	TupleDesc	desc_before = call->desc;
 	ErrorData  *volatile error = NULL;
 	volatile bool written = false;
 
@@ -389,11 +414,17 @@ attempt(Call *call, const RaTargetSql *statement)
 		written = ra_target_run(&call->target, statement) > 0;
 		if (written)
 			keep_row(call);
+		if (written && call->step == spend && !call->forced && has_state(call, "spent") &&
+			find_review(call) != NULL)
+			count_from_now(call);
 		ReleaseCurrentSubTransaction();
 	}
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(cxt);
+		written = false;
+		call->row = before;
+		call->desc = desc_before;
 		error = CopyErrorData();
 		FlushErrorState();
 		RollbackAndReleaseCurrentSubTransaction();
@@ -410,6 +441,30 @@ attempt(Call *call, const RaTargetSql *statement)
 	if (error->sqlerrcode == RA_ERRCODE_REFUSED && error->constraint_name != NULL)
 		call->limit = MemoryContextStrdup(call->cxt, error->constraint_name);
 	return false;
+}
+
+/*
+ * Move a payment that has just been spent after a review to the present.  It may have left the
+ * window of a limit while it waited, and is refused if it no longer fits.
+ *
+ * This takes a second UPDATE, since only the limits check a new time of a paid row.  An open row
+ * would be judged again by all rules, if one of them reads the time.
+ */
+static void
+count_from_now(Call *call)
+{
+	RaTargetSql update = {0};
+
+	initStringInfo(&update.sql);
+	appendStringInfo(&update.sql, "UPDATE %s SET created_at = DEFAULT", call->target.table);
+	ra_target_append_where(&call->target, &update, list_make1(&call->key));
+	(void) ra_target_run(&call->target, &update);
+}
+
+static const RaReview *
+find_review(const Call *call)
+{
+	return ra_review_of_key(call->target.stream_id, TextDatumGetCString(call->key.value));
 }
 
 /* Copy the row that the latest statement has returned, so that it outlives SPI_finish() */

@@ -104,6 +104,29 @@ ra_gate_is_whole(const RaTarget *target, const List *fields)
 	return found == 2;
 }
 
+bool
+ra_gate_lacks_column(const RaTarget *target, const List *fields)
+{
+	Bitmapset  *given = bms_make_singleton(linitial_int(target->key));
+	ListCell   *lc;
+
+	foreach(lc, fields)
+	{
+		const RaEventField *field = lfirst(lc);
+
+		if (!field->isnull)
+			given = bms_add_member(given, field->attno);
+	}
+	for (int attno = 1; attno <= RelationGetNumberOfAttributes(target->rel); attno++)
+	{
+		Form_pg_attribute att = ra_target_column(target, attno);
+
+		if (att->attnotnull && !att->atthasdef && !bms_is_member(attno, given))
+			return true;
+	}
+	return false;
+}
+
 void
 ra_gate_refuse_part(const RaTarget *target)
 {

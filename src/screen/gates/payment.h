@@ -20,6 +20,9 @@ extern List *ra_gate_fields(const RaTarget *target, Jsonb *payment, bool forced)
 /* Do the fields have what a new payment needs? */
 extern bool ra_gate_is_whole(const RaTarget *target, const List *fields);
 
+/* Do they lack a column that is NOT NULL and has no default? */
+extern bool ra_gate_lacks_column(const RaTarget *target, const List *fields);
+
 /* Raise the error for a new payment that is not whole */
 extern void ra_gate_refuse_part(const RaTarget *target);
 
