@@ -65,8 +65,10 @@ SELECT used FROM limit_status('checkout', 'daily', '{"email": "ann@example.org",
 :answer reserve('checkout', 'k', pay('kim@example.org', 10, 'stolen'));
 RESET ROLE;
 SELECT approve_event('checkout', 'i'), deny_event('checkout', 'j');
-SELECT FROM block_party('card', 'stolen'::text, note => 'reported');
+SELECT FROM block_party('card', 'stolen '::text, note => 'reported, and pasted with a space');
+SELECT FROM override_limit('checkout', 'daily', '{"email": " Una@example.org"}', 0, note => 'the same');
 :shop
+:answer spend('checkout', 'u', pay(' Una@example.org', 10));
 :answer spend('checkout', 'i', '{"amount": 750}');
 :answer spend('checkout', 'j');
 :answer spend('checkout', 'k');

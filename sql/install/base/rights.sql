@@ -182,7 +182,7 @@ DECLARE
     -- parties, and the actions about them
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'is_blocked() is_trusted() overridden_maximum()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
-     'party_actions party_columns() _party_columns() _party_value() _usual_spelling() _as_type() _limit_entity() _action_key()
+     'party_actions party_columns() _party_columns() _party_value() _as_gates_store() _usual_spelling() _as_type() _limit_entity() _action_key()
       search() party_payments() party_limits() _search_all() _equality_links() _values_leading_to() _name_condition() _events_of()
       _unique_columns()
       _party_values() _with_fates() _party_payments() _limit_parts_of() _limit_part() _part_inputs() _party_limits()

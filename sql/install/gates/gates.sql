@@ -8,6 +8,16 @@ CREATE FUNCTION risk_alert_internal._is_gate(relation regclass) RETURNS bool
     RETURN EXISTS (SELECT FROM pg_catalog.pg_constraint c WHERE c.conrelid = relation AND c.conname = 'risk_alert_gate');
 COMMENT ON FUNCTION risk_alert_internal._is_gate(regclass) IS 'internal: has create_gate() made this table?';
 
+-- A gate trims its texts (src/screen/gates/payment.c), so a block or an override with a stray space would never apply to it.
+CREATE FUNCTION risk_alert_internal._as_gates_store(streams text[], value text) RETURNS text
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE WHEN EXISTS (SELECT FROM risk_alert.stream s WHERE s.name = ANY (streams) AND risk_alert_internal._is_gate(s.relation))
+                THEN btrim(value, E' \t\r\n') ELSE value END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._as_gates_store(text[], text) IS 'internal: a value, trimmed if one of the streams is a gate';
+
 -- What the calls of a gate rely on, as a document.  The conditions are in canonical form.
 CREATE FUNCTION risk_alert_internal._gate_document() RETURNS jsonb
     LANGUAGE sql IMMUTABLE PARALLEL SAFE

@@ -109,6 +109,7 @@ BEGIN
             DETAIL = 'A kind is the name of a column other than id, or what a stream''s option "parties" calls it.',
             HINT = 'SELECT * FROM risk_alert.party_columns()';
     END IF;
+    value := risk_alert_internal._as_gates_store(ARRAY(SELECT c.stream FROM risk_alert_internal._party_columns(_party_value.kind) c), value);
     RETURN risk_alert_internal._usual_spelling(format('kind "%s"', kind), value, types);
 END
 $$;

@@ -98,7 +98,8 @@ BEGIN
     SELECT array_agg(CASE WHEN e.type IS NULL THEN risk_alert_internal._computed_part(
                               stream, name, e.part, e.value,
                               CASE jsonb_typeof(entity) WHEN 'object' THEN entity ELSE jsonb_build_object(e.part, e.value) END)
-                          WHEN e.value IS NOT NULL THEN risk_alert_internal._usual_spelling(e.part, e.value, ARRAY[e.type]) END ORDER BY e.n),
+                          WHEN e.value IS NOT NULL THEN risk_alert_internal._usual_spelling(
+                              e.part, risk_alert_internal._as_gates_store(ARRAY[stream], e.value), ARRAY[e.type]) END ORDER BY e.n),
            jsonb_object_agg(e.part, 'its value') INTO parts, example
       FROM (SELECT p.*, CASE WHEN jsonb_typeof(entity) IN ('string', 'number') AND count(*) OVER () = 1 THEN entity #>> '{}'
                              ELSE COALESCE(entity ->> p.part, entity ->> substring(p.part, '^\w+[.](\w+)$')) END AS value

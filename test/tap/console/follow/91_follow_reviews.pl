@@ -352,6 +352,14 @@ ok(wait_until($risk, q{SELECT string_agg(event_key, ', ' ORDER BY event_key) FRO
 wait_until($risk, 'SELECT count(*) FROM risk_alert.unsent_decision', '0');
 is(sql(q{SELECT verdict || ' ' || risk_decision FROM payments WHERE card = 77}), 'approve approve', 'one that the rules allow stays approved');
 
+submit("held $_", $_, 600) foreach 86, 87;
+change(q{UPDATE payments SET amount = 1900 WHERE card = 86});
+sql(q{SELECT risk_alert.list_add('stolen', '87')});
+like(failure(q{SELECT risk_alert.approve_event('payments', 'held 86')}), qr/^55000 The source has changed/,
+	'a held payment that was raised over a limit cannot be approved');
+like(failure(q{SELECT risk_alert.approve_event('payments', 'held 87')}), qr/^55000 The source has changed/, '... nor one that a rule denies by now');
+verdict('deny', "held $_") foreach 86, 87;
+
 # ---- defaults and constraints ----
 
 at_source(q{ALTER TABLE payments ALTER currency SET DEFAULT 'USD', ADD CONSTRAINT known CHECK (currency <> 'USD') NOT VALID});
