@@ -68,7 +68,7 @@ SELECT approve_event('checkout', 'i'), deny_event('checkout', 'j');
 SELECT FROM block_party('card', 'stolen '::text, note => 'reported, and pasted with a space');
 SELECT FROM override_limit('checkout', 'daily', '{"email": " Una@example.org"}', 0, note => 'the same');
 :shop
-:answer spend('checkout', 'u', pay(' Una@example.org', 10));
+:answer spend('checkout', 'padded', pay(' Una@example.org', 10));
 :answer spend('checkout', 'i', '{"amount": 750}');
 :answer spend('checkout', 'j');
 :answer spend('checkout', 'k');
@@ -81,6 +81,10 @@ ROLLBACK;
 :answer reserve('checkout', 'l', '{"amount": 1}');
 :answer reserve('checkout', 'l', pay('lea@example.org', 1) || '{"state": "spent"}');
 :answer reserve('checkout', 'l', pay('lea@example.org', 1) || '{"created_at": "2020-01-01"}');
+RESET ROLE;
+ALTER TABLE checkout ADD CONSTRAINT plausible CHECK (amount <> 9);
+:shop
+:answer reserve('checkout', 'k', '{"amount": 9}');
 :answer reserve('checkout', '', pay('lea@example.org', 1));
 RESET ROLE;
 

@@ -435,6 +435,10 @@ attempt(Call *call, const RaTargetSql *statement)
 	call->changed |= written || error != NULL;
 	if (error == NULL)
 		return written;
+
+	/* the detail of a constraint's error has the row's values, which the caller may not read */
+	if (ERRCODE_TO_CATEGORY(error->sqlerrcode) == ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION)
+		error->detail = NULL;
 	if (error->sqlerrcode != RA_ERRCODE_REFUSED && error->sqlerrcode != RA_ERRCODE_HELD)
 		ReThrowError(error);
 	call->decision = error->sqlerrcode == RA_ERRCODE_HELD ? "review" : "deny";

@@ -117,8 +117,11 @@ ra_decide_event(PG_FUNCTION_ARGS)
 	/* the source may change the row, so its result has a hash by which a retry is recognized */
 	if (target.reserved != 0)
 	{
-		request = psprintf(INT64_FORMAT, DatumGetInt64(DirectFunctionCall2(
-			jsonb_hash_extended, PG_GETARG_DATUM(1), Int64GetDatum(0))));
+		Datum		json = CStringGetTextDatum(JsonbToCString(NULL, &PG_GETARG_JSONB_P(1)->root, 0));
+		bytea	   *digest = DatumGetByteaPP(DirectFunctionCall1(sha256_bytea, json));
+
+		request = TextDatumGetCString(DirectFunctionCall2(binary_encode, PointerGetDatum(digest),
+														  CStringGetTextDatum("base64")));
 		awaited.members = psprintf(", \"request\": \"%s\"", request);
 		awaited.fails_on_timeout = true;
 	}

@@ -94,7 +94,7 @@ $desk->request('POST', "$daily/overrides", { %ann, maximum => undef, note => 'do
 is($shop->request('POST', "$daily/status", \%ann)->{maximum}, 1000, '  and restored');
 is($shop->request('POST', '/v1/streams/checkout/limits/none/status', \%ann)->{status}, 404, 'there is no such limit');
 is($desk->request('POST', "$daily/overrides", { %ann, note => 'n', @$_ })->{status}, 422, "@$_ is refused")
-  foreach [ maximum => 'much' ], [ maximum => -1 ], [ until => '01/02/2100' ];
+  foreach [ maximum => 'much' ], [ maximum => -1 ], [ maximum => 5, until => '01/02/2100' ], [ until => '2100-01-01T00:00:00Z' ];
 
 sub payable { return $shop->request('POST', '/v1/streams/checkout/payable', { event_keys => [@_] }); }
 gate('reserve', 'f', payment => payment('fay', 10));

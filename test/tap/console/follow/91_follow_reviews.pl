@@ -338,6 +338,7 @@ ok(reaches_source('parked 1', 'deny') && reaches_source('parked 3', 'approve'), 
 change(q{UPDATE payments SET status = 'paid' WHERE id = 'parked 3'});
 is(decide('parked 3', 74, 400), 'approve', 'a retry gets its first answer after the source has changed the row');
 like(failure(asking('parked 3', 74, 401)), qr/^23505/, '... unless it has other values');
+like(failure(asking('parked 3', 74, -400)), qr/^23505/, '... such as another sign');
 
 submit("changed $_", $_, 100) foreach 75 .. 78;
 change(q{UPDATE payments SET amount = CASE card WHEN 75 THEN 5000 WHEN 76 THEN 600 ELSE 110 END WHERE card IN (75, 76, 77)});
