@@ -32,8 +32,8 @@ FROM risk_alert.limit_status($1, $2, $3::jsonb -> 'entity');
 
 -- route: write override_limit(stream, limit, entity, maximum, until, note)
 SELECT json_build_object('state', risk_alert.override_limit($1, $2, $3::jsonb -> 'entity',
-    -- null ends an override, so a missing field must fail instead
-    (COALESCE($4::jsonb -> 'maximum', '"no field maximum"') #>> '{}')::numeric, $5, $6));
+    -- null ends an override, so a missing field must fail instead; $3 and $4 are both the whole body, if their field is not null
+    (COALESCE($4::jsonb -> 'maximum', $3::jsonb -> 'maximum', '"no field maximum"') #>> '{}')::numeric, $5, $6));
 
 -- route: write reserve(gate, key, payment, forced)
 SELECT to_json(a) FROM risk_alert.reserve($1, $2, $3::jsonb -> 'payment', $4) a;
