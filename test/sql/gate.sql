@@ -175,6 +175,7 @@ ALTER TABLE checkout ENABLE TRIGGER risk_alert_screen;
 SELECT FROM unblock_party('card', 'stolen'::text, note => 'found') a, unwatch('checkout', force => true) b;
 DROP TABLE checkout;
 SELECT FROM drop_list('gate_watch');
+DELETE FROM risk_alert.party_action WHERE stream = 'checkout' OR subject = 'card';
 DROP FUNCTION pay;
 DROP EXTENSION citext;
 REVOKE CREATE ON SCHEMA public FROM regress_gate_owner;

@@ -30,7 +30,7 @@ our @EXPORT = qw(released_versions sampled_versions is_since create_released rel
 my @converted = (
 	'rules guests condition', 'stream_references guests match', 'stream_references guests order_by',
 	'rule_set_history guests definition',
-	'rule_set_history topups *',    # its limit gets a screen, which makes a version
+	'rule_set_history topups *', 'streams topups version',    # its limit gets a screen, which makes a version
 	'rules * alert_on_refusal', 'limits * filter', 'limits spendings amount');
 
 # released_versions([first]): the released versions, oldest first
