@@ -57,6 +57,8 @@ RULES = {
 
 ids = itertools.count(PARTIES + 1)
 
+Shape = tuple[bool, list[str]]      # whether there is a screen, and the calls that have changed it or the life cycle
+
 
 @dataclasses.dataclass
 class Payment:
@@ -96,7 +98,7 @@ class Setup:
         self.traffic = Session(server, 'traffic')
         self.calls: list[str] = []                  # those that were accepted
         self.rules: set[str] = set()                # the active ones
-        self.saved: list[tuple[str, set[str]]] = []     # a statement that brings back earlier rules, and those rules
+        self.saved: list[tuple[str, set[str], Shape]] = []      # a statement that brings back earlier rules, and what it had
         self.listed: dict[str, set[int]] = {'mule': set(), 'frozen': set(), 'sanctions': set()}
         self.open: list[Payment] = []
         self.has_screen = self.has_life_cycle = self.has_lost_screen = False
@@ -177,16 +179,20 @@ class Setup:
         elif not self.call('SELECT ' + RULES[name], after, status=status) and name != 'sanctions':
             self.call("SELECT alter_rule('{t}', '{name}', status => '{status}')", after, name=name, status=status)
 
+    def shape(self) -> Shape:
+        return self.has_screen, [call for call in self.calls if '_screen(' in call or 'set_lifecycle(' in call]
+
     def save(self) -> None:
         for (version,) in self.sql(self.format("SELECT version FROM streams WHERE stream = '{t}'")):
-            self.saved.append((self.sql.value(self.format("SELECT export_rules('{t}')")), self.rules))
-            self.saved.append((self.format("SELECT restore_rule_set('{t}', {version})", version=version), self.rules))
+            self.saved.append((self.sql.value(self.format("SELECT export_rules('{t}')")), self.rules, self.shape()))
+            self.saved.append((self.format("SELECT restore_rule_set('{t}', {version})", version=version), self.rules, self.shape()))
 
     def go_back(self) -> None:
         if self.saved:
-            statement, rules = self.dice.choice(self.saved)
+            statement, rules, shape = self.dice.choice(self.saved)
             guards = self.rules & {'daily', 'sanctions'}
-            if self.dice.random() < 0.5:
+            # "overwrite" would also take away a later screen or life cycle, which the call must otherwise keep
+            if self.dice.random() < 0.5 and shape == self.shape():
                 statement = statement.rstrip(');\n') + ', overwrite => true)'
             else:
                 rules = rules | guards      # the call must fail rather than remove them
