@@ -142,25 +142,30 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._send_next_decision() IS 'internal: takes a step for the next row of unsent_decision; false if none is due';
 
--- Nothing checks a followed payment when the source changes or pays it, so its approval has to.  Returns a limit or a rule
--- that denies the payment on today's data, or NULL.
-CREATE FUNCTION risk_alert_internal._denies_followed(s risk_alert.stream, key text) RETURNS text
+-- Nothing checks a followed payment when the source changes or pays it, so its approval has to.  Fails if a limit or a rule
+-- denies the payment on today's data.
+CREATE FUNCTION risk_alert_internal._check_followed_approval(s risk_alert.stream, key text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     fired text[];
+    deciding risk_alert.rule;
 BEGIN
     IF NOT EXISTS (SELECT FROM risk_alert.followed f WHERE f.relation = s.relation) THEN
-        RETURN NULL;
+        RETURN;
     END IF;
     fired := (risk_alert_internal._score_again(s.name, key, s.version, clock_timestamp(), 0)).rules;
-    RETURN (SELECT t.name FROM (SELECT r.name, r.kind = 'limit' OR r.decision = 'deny' AS denies FROM risk_alert.rule r
-                                 WHERE (r.stream_id, r.status) = (s.stream_id, 'active') AND r.name = ANY (fired)
-                                   AND (r.kind = 'limit' OR r.decision IS NOT NULL)
-                                 ORDER BY r.kind <> 'limit', r.priority DESC, r.decision <> 'deny', r.name LIMIT 1) t
-             WHERE t.denies);
+    SELECT r.* INTO deciding FROM risk_alert.rule r
+     WHERE (r.stream_id, r.status) = (s.stream_id, 'active') AND r.name = ANY (fired) AND (r.kind = 'limit' OR r.decision IS NOT NULL)
+     ORDER BY r.kind <> 'limit', r.priority DESC, r.decision <> 'deny', r.name LIMIT 1;
+    IF deciding.kind = 'limit' OR deciding.decision = 'deny' THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('event "%s" cannot be approved, since "%s" denies it by now', left(key, 100), deciding.name),
+            DETAIL = 'The source has changed the payment, or data that the rules read, while it waited.',
+            HINT = format('SELECT risk_alert.deny_event(%L, %L)', s.name, key);
+    END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._denies_followed(risk_alert.stream, text) IS
-    'internal: the limit or rule that keeps a followed payment from being approved';
+COMMENT ON FUNCTION risk_alert_internal._check_followed_approval(risk_alert.stream, text) IS
+    'internal: refuses to approve a followed payment that a limit or a rule denies';

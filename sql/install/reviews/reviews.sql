@@ -588,13 +588,8 @@ BEGIN
                 MESSAGE = format('event "%s" cannot be approved, since one of its parties is blocked', left(key, 100)),
                 HINT = 'Deny it, or end the block with risk_alert.unblock_party().';
         END IF;
-        hit := risk_alert_internal._denies_followed(s, key);
-        IF hit IS NOT NULL THEN
-            RAISE object_not_in_prerequisite_state USING
-                MESSAGE = format('event "%s" cannot be approved, since "%s" denies it by now', left(key, 100), hit),
-                DETAIL = 'The source has changed the payment, or data that the rules read, while it waited.',
-                HINT = format('SELECT risk_alert.deny_event(%L, %L)', s.name, key);
-        ELSIF risk_alert_internal._rules_deny(r) THEN
+        PERFORM risk_alert_internal._check_followed_approval(s, key);
+        IF risk_alert_internal._rules_deny(r) THEN
             RAISE WARNING 'you have approved event "%", which the rules deny by now', left(key, 100)
                 USING DETAIL = 'It was scored again after it was marked for review, for example because it was updated.';
         END IF;
