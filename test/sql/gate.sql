@@ -74,6 +74,29 @@ SELECT FROM override_limit('checkout', 'daily', '{"email": " Una@example.org"}',
 :answer spend('checkout', 'k');
 :answer spend('checkout', 'k', '{"card": null, "email": ""}');
 
+-- claim: a repeated spend() is declined once a party is blocked, since it may precede the first charge
+:answer spend('checkout', 'twice', pay('tom@example.org', 10, 'later'));
+:answer spend('checkout', 'twice');
+RESET ROLE;
+SELECT FROM block_party('card', 'later'::text, note => 'reported');
+:shop
+:answer spend('checkout', 'twice');
+:answer spend('checkout', 'twice', pay('tom@example.org', 10, 'later'));
+RESET ROLE;
+SELECT FROM unblock_party('card', 'later'::text, note => 'found');
+:shop
+:answer spend('checkout', 'twice');
+RESET ROLE;
+BEGIN;
+SELECT FROM create_list('gate_late');
+SELECT FROM create_rule('checkout', 'late', $$in_list('gate_late', card)$$, decision => 'deny');
+SELECT FROM list_add('gate_late', 'later');
+COMMIT;
+:answer spend('checkout', 'twice');
+SELECT FROM drop_rule('checkout', 'late');
+SELECT FROM drop_list('gate_late');
+:shop
+
 -- claim: spend() is refused where a rollback could undo it, and mistakes are errors
 BEGIN;
 :answer spend('checkout', 'l', pay('lea@example.org', 1));

@@ -76,3 +76,33 @@ CREATE FUNCTION risk_alert_internal._widen_xid(xid) RETURNS bigint
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_widen_xid_fn';
 COMMENT ON FUNCTION risk_alert_internal._widen_xid(xid) IS
     'internal: the latest 64-bit transaction ID that has these low 32 bits';
+
+-- Scores a stored event on today's data, and returns the limit or rule that denies it, or NULL.  The rules in "lifted" do not deny.
+-- Fails if a rule that could deny cannot be evaluated right now, since that must not count as a pass.
+CREATE FUNCTION risk_alert_internal._denying_rule(s risk_alert.stream, key text, lifted text[]) RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    scored CONSTANT record := risk_alert_internal._score_again(s.name, key, s.version, clock_timestamp(), 0);
+    deciding risk_alert.rule;
+BEGIN
+    IF 'blocked_party' = ANY (scored.rules) THEN        -- this built-in rule has no row
+        RETURN 'blocked_party';
+    END IF;
+    SELECT r.* INTO deciding FROM risk_alert.rule r
+     WHERE (r.stream_id, r.status) = (s.stream_id, 'active') AND r.name = ANY (scored.rules || scored.unknown)
+       AND (r.kind = 'limit' OR r.decision IS NOT NULL) AND (r.name <> ALL (lifted) OR r.decision = 'approve')
+       AND (r.name = ANY (scored.rules) OR r.kind = 'limit' OR r.decision = 'deny')
+     ORDER BY r.kind IS DISTINCT FROM 'limit', r.priority DESC, r.decision <> 'deny', r.name LIMIT 1;
+    IF (deciding.kind = 'limit' OR deciding.decision = 'deny') IS NOT TRUE THEN
+        RETURN NULL;
+    ELSIF deciding.name = ANY (scored.unknown) THEN
+        RAISE serialization_failure USING MESSAGE = format('rule "%s" cannot be evaluated for event "%s"', deciding.name, left(key, 100)),
+            HINT = 'Try again. If this lasts, see risk_alert.protection.';
+    END IF;
+    RETURN deciding.name;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._denying_rule(risk_alert.stream, text, text[]) IS
+    'internal: the limit or rule that denies a stored event by now';

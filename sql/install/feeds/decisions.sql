@@ -149,19 +149,14 @@ CREATE FUNCTION risk_alert_internal._check_followed_approval(s risk_alert.stream
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    fired text[];
-    deciding risk_alert.rule;
+    deciding text;
 BEGIN
-    IF NOT EXISTS (SELECT FROM risk_alert.followed f WHERE f.relation = s.relation) THEN
-        RETURN;
+    IF EXISTS (SELECT FROM risk_alert.followed f WHERE f.relation = s.relation) THEN
+        deciding := risk_alert_internal._denying_rule(s, key, '{}');
     END IF;
-    fired := (risk_alert_internal._score_again(s.name, key, s.version, clock_timestamp(), 0)).rules;
-    SELECT r.* INTO deciding FROM risk_alert.rule r
-     WHERE (r.stream_id, r.status) = (s.stream_id, 'active') AND r.name = ANY (fired) AND (r.kind = 'limit' OR r.decision IS NOT NULL)
-     ORDER BY r.kind <> 'limit', r.priority DESC, r.decision <> 'deny', r.name LIMIT 1;
-    IF deciding.kind = 'limit' OR deciding.decision = 'deny' THEN
+    IF deciding IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING
-            MESSAGE = format('event "%s" cannot be approved, since "%s" denies it by now', left(key, 100), deciding.name),
+            MESSAGE = format('event "%s" cannot be approved, since "%s" denies it by now', left(key, 100), deciding),
             DETAIL = 'The source has changed the payment, or data that the rules read, while it waited.',
             HINT = format('SELECT risk_alert.deny_event(%L, %L)', s.name, key);
     END IF;

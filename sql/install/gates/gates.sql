@@ -178,6 +178,25 @@ COMMENT ON FUNCTION risk_alert.cancel(text, text) IS
     'gives the room of a reserved or spent payment back, and ends its review. Its key cannot be used again. The result is that of reserve()';
 REVOKE ALL ON FUNCTION risk_alert.cancel(text, text) FROM PUBLIC;
 
+-- "reasons" are those of the payment's first answer.  A rule that is among them has been lifted, for example by a pass.
+CREATE FUNCTION risk_alert_internal._is_listed_by_now(of_stream int, key text, reasons text) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s CONSTANT risk_alert.stream := (SELECT t FROM risk_alert.stream t WHERE t.stream_id = of_stream);
+    denying CONSTANT text := risk_alert_internal._denying_rule(s, key, ARRAY(
+        SELECT x ->> 'rule' FROM jsonb_array_elements(reasons::jsonb) x
+         UNION ALL SELECT l.name FROM risk_alert.rule l WHERE (l.stream_id, l.kind) = (of_stream, 'limit')));
+BEGIN
+    RETURN COALESCE(denying = 'blocked_party' OR denying = ANY (risk_alert_internal._binding_rules(of_stream)), false)
+           OR EXISTS (SELECT FROM risk_alert.rule r WHERE (r.stream_id, r.name) = (of_stream, denying)
+                         AND risk_alert_internal._calls(r.condition, 'in_list'));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_listed_by_now(int, text, text) IS
+    'internal: does a block, a list or a sanctions check deny a spent payment by now?';
+
 -- A limit also denies a payment that lacks its entity, for which limit_status() fails.  No row is returned then.
 CREATE FUNCTION risk_alert_internal._resets_at(gate text, limit_name text, event text) RETURNS SETOF timestamptz
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

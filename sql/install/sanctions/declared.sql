@@ -128,8 +128,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._canonical_check(risk_alert.stream, jsonb, text, regrole, bool) IS
     'internal: a sanctions check with canonical expressions';
 
--- Merges the generated references into a file's.  Each follows those that it uses, the file's keep their order, and otherwise the
--- present order stays, since _apply_references() would create a moved reference anew.
+-- Merges the generated references into a file's.  Each reference comes after those that it uses, and the file's own keep their order.
+-- Otherwise the present order is kept, because _apply_references() would drop and recreate a reference that has moved.
 CREATE FUNCTION risk_alert_internal._merge_references(own jsonb, generated jsonb, present jsonb) RETURNS jsonb
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

@@ -31,6 +31,7 @@
 #include "screen/gates/payment.h"
 #include "screen/review/review_table.h"
 #include "screen/row/errcodes.h"
+#include "screen/row/query.h"
 
 #define ROW_COLUMNS "result, decision, state, expires_at, forced"
 #define RETURNING " RETURNING " ROW_COLUMNS
@@ -90,6 +91,7 @@ static bool update_row(Call *call, const char *assignments, List *fields, const 
 static bool attempt(Call *call, const RaTargetSql *statement);
 static void count_from_now(Call *call);
 static const RaReview *find_review(const Call *call);
+static bool is_listed_by_now(const Call *call);
 static void keep_row(Call *call);
 static void deny(Call *call, const char *code);
 static void read_denied_event(Call *call);
@@ -310,6 +312,8 @@ renew_row(Call *call)
 	{
 		if (fields != NIL)
 			deny(call, "conflict");
+		else if (call->step == spend && has_state(call, "spent") && is_listed_by_now(call))
+			deny(call, "declined");
 	}
 	else if (is(stored_decision(call), "deny"))
 	{
@@ -480,6 +484,22 @@ keep_row(Call *call)
 	call->desc = CreateTupleDescCopy(SPI_tuptable->tupdesc);
 	call->row = toast_flatten_tuple(SPI_tuptable->vals[0], call->desc);
 	MemoryContextSwitchTo(cxt);
+}
+
+/*
+ * Does a block, a list or a sanctions check deny a spent payment by now?  The application may have
+ * crashed before it called its provider, so a repeated spend() can precede the first charge.
+ */
+static bool
+is_listed_by_now(const Call *call)
+{
+	static SPIPlanPtr plan = NULL;
+	const char *reasons = result_field(call, "reasons");
+	Datum		arguments[] = {Int32GetDatum(call->target.stream_id), call->key.value,
+	CStringGetTextDatum(reasons != NULL ? reasons : "[]")};
+
+	return ra_screen_call(&plan, "SELECT risk_alert_internal._is_listed_by_now($1, $2, $3)", 3,
+						  (Oid[]) {INT4OID, TEXTOID, TEXTOID}, arguments);
 }
 
 /* Deny the call, whatever the row says */
