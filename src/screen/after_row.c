@@ -722,7 +722,8 @@ measure_rows(Change *change)
 		RaMeasured	old = {&change->rows[0], change->ids[0], change->measures[0]};
 		RaMeasured	new = {&change->rows[1], change->ids[1], change->measures[1]};
 
-		change->cuts_refund |= rule->is_limit && ra_rule_is_screened(rule) && ra_update_cuts_refund(rs, rule, &old, &new);
+		change->cuts_refund |= rule->is_limit && ra_rule_is_screened(rule) &&
+			ra_update_cuts_refund(rs, rule, &old, &new);
 		if (ra_update_raises(rs, rule, changed, &old, &new))
 		{
 			*(rule->is_limit ? &change->raises_limit : &change->raises_rule) = true;

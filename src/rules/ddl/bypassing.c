@@ -4,8 +4,9 @@
  *
  * These are a CASCADE that drops a capture trigger along with something that rules use (depend.c), a
  * new inheritance child, whose rows fire none of the parent's triggers, and a new expression or type for a
- * virtual column, since rules contain the expression that the column had when they were written.  Under a limit,
- * the event time must not get a default that depends on the session's time zone, as an ORM may give it.
+ * virtual column, since rules contain the expression that the column had when they were written.
+ * Under a limit, the event time must not get a default that depends on the session's time zone, as
+ * an ORM may give it.
  *
  * The checks raise their errors after the command, when it has checked privileges and holds its locks.
  */
@@ -60,7 +61,8 @@ ra_bypassing_command(RaCommand *command)
 	List	   *captured;
 	ListCell   *lc;
 
-	if ((!effects.cascades && effects.parents == NIL && effects.regenerated == NIL && effects.defaulted == NIL) ||
+	if ((!effects.cascades && effects.parents == NIL && effects.regenerated == NIL &&
+		 effects.defaulted == NIL) ||
 		IsBinaryUpgrade || !ra_extension_concerned())
 	{
 		ra_command_run(command);
@@ -211,12 +213,16 @@ check_regenerated(const RangeVar *table, const char *column)
 						 "whatever should read it.")));
 }
 
-/* Raise an error if the column is the event time of a limit, and its default is the session's local time */
+/*
+ * Raise an error if the column is the event time of a limit, and its default is the session's
+ * local time
+ */
 static void
 check_default(const RangeVar *table, const char *column)
 {
 	Oid			relid = RangeVarGetRelid(table, NoLock, true);
-	int32		stream_id = OidIsValid(relid) && !ra_version_differs() ? ra_stream_by_relid(relid) : 0;
+	int32		stream_id = OidIsValid(relid) && !ra_version_differs() ?
+		ra_stream_by_relid(relid) : 0;
 	const RaStreamRow *stream = stream_id != 0 ? ra_read_stream(stream_id, NULL) : NULL;
 	RaIdentity	caller;
 
@@ -224,15 +230,20 @@ check_default(const RangeVar *table, const char *column)
 		return;
 	ra_become(ra_owner_of(ra_extension_relid("stream")), &caller);
 	SPI_connect();
-	SPI_execute_with_args("SELECT WHERE risk_alert_internal._has_local_default($1, $2)", 2, (Oid[]) {REGCLASSOID, TEXTOID},
-						  (Datum[]) {ObjectIdGetDatum(relid), CStringGetTextDatum(column)}, NULL, false, 1);
+	SPI_execute_with_args("SELECT WHERE risk_alert_internal._has_local_default($1, $2)", 2,
+						  (Oid[]) {REGCLASSOID, TEXTOID},
+						  (Datum[]) {ObjectIdGetDatum(relid), CStringGetTextDatum(column)}, NULL,
+							  false, 1);
 	if (SPI_processed > 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
-				 errmsg("the default of column \"%s\" would depend on the session's time zone", column),
-				 errdetail("Payments from sessions in different zones would fall into different windows of the limits of stream \"%s\".",
+				 errmsg("the default of column \"%s\" would depend on the session's time zone",
+						column),
+				 errdetail("Payments from sessions in different zones would fall into different "
+						   "windows of the limits of stream \"%s\".",
 						   stream->name),
-				 errhint("Declare the default as timezone('UTC', now()), also in your application's model of the table.")));
+				 errhint("Declare the default as timezone('UTC', now()), also in your "
+						 "application's model of the table.")));
 	SPI_finish();
 	ra_unbecome(&caller);
 }

@@ -710,7 +710,8 @@ add_declarations(RaRenameStream *stream)
 	SPI_connect();
 	GetUserIdAndSecContext(&user, &sec_context);
 	SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID, sec_context | SECURITY_LOCAL_USERID_CHANGE);
-	if (SPI_execute_with_args("SELECT * FROM risk_alert_internal._declared_expressions($1)", 1, &type,
+	if (SPI_execute_with_args("SELECT * FROM risk_alert_internal._declared_expressions($1)", 1,
+							  &type,
 							  &id, NULL, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read the declarations of stream \"%s\"", stream->row->name);
 	SetUserIdAndSecContext(user, sec_context);

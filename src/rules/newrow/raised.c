@@ -65,7 +65,8 @@ ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed, co
 }
 
 bool
-ra_update_cuts_refund(const RaRuleSet *rs, const RaRule *limit, const RaMeasured *old, const RaMeasured *new)
+ra_update_cuts_refund(const RaRuleSet *rs, const RaRule *limit, const RaMeasured *old,
+					  const RaMeasured *new)
 {
 	const RaFeature *feature = limit->limit.feature;
 	const RaMeasure *measure;
@@ -79,7 +80,8 @@ ra_update_cuts_refund(const RaRuleSet *rs, const RaRule *limit, const RaMeasured
 		return false;
 	measure = ra_feature_measure(&rs->fs, feature);
 	before = &old->measures[e][feature->measure];
-	return ra_summand_compare(measure, before, NULL) < 0 && !ra_has_left_window(limit, old->row, old->row->time) &&
+	return ra_summand_compare(measure, before, NULL) < 0 &&
+		!ra_has_left_window(limit, old->row, old->row->time) &&
 		(!new->ids[e].present || !ra_same_entity(old->ids[e].hash, new->ids[e].hash) ||
 		 ra_summand_compare(measure, &new->measures[e][feature->measure], before) > 0);
 }

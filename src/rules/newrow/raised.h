@@ -19,8 +19,11 @@
 extern bool ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed,
 							 const RaMeasured *old, const RaMeasured *new);
 
-/* Does an update void, lower or move a refund that has made room in the present window of a limit? */
-extern bool ra_update_cuts_refund(const RaRuleSet *rs, const RaRule *limit, const RaMeasured *old, const RaMeasured *new);
+/*
+ * Does an update void, lower or move a refund that has made room in the present window of a limit?
+ */
+extern bool ra_update_cuts_refund(const RaRuleSet *rs, const RaRule *limit, const RaMeasured *old,
+								  const RaMeasured *new);
 
 /*
  * Set RaRule.idle for a row.  ra_idle_reset() assumes that an update adds to no limit, and

@@ -9,7 +9,8 @@
  * reserve() stores the row as reserved, or brings a stored row up to date.  spend() does the same,
  * and then makes the row paid, which has the screen check it once more.  A denied or cancelled
  * payment stays so under its key, since a repeated call must not bring it back.  A spent payment
- * keeps its values, since the provider may have charged them although the application heard nothing.
+ * keeps its values, since the provider may have charged them although the application heard
+ * nothing.
  */
 #include "postgres.h"
 
@@ -301,7 +302,8 @@ renew_row(Call *call)
 	if (call->forced)
 	{
 		if (has_state(call, "cancelled") || has_state(call, "expired"))
-			(void) update_row(call, "forced = true, state = 'reserved', expires_at = DEFAULT", fields, "");
+			(void) update_row(call, "forced = true, state = 'reserved', expires_at = DEFAULT",
+							  fields, "");
 		else if (fields != NIL || !is(column_text(call, ROW_FORCED), "t"))
 			(void) update_row(call, "forced = true", fields, "");
 	}
@@ -516,7 +518,8 @@ read_denied_event(Call *call)
 {
 	RaTargetSql select = {0};
 
-	if (call->decision == NULL && is(stored_decision(call), "deny") && result_field(call, "limit") != NULL)
+	if (call->decision == NULL && is(stored_decision(call), "deny") &&
+		result_field(call, "limit") != NULL)
 		call->limit = MemoryContextStrdup(call->cxt, result_field(call, "limit"));
 	if (call->limit == NULL || call->row == NULL)
 		return;
@@ -552,7 +555,8 @@ make_answer(const Call *call, TupleDesc desc)
 	texts[OUT_CODE] = shoppers_code(call, decision, is_limit);
 	if (call->row != NULL)
 	{
-		bool		is_denied = is(stored_decision(call), "deny") && !is(column_text(call, ROW_FORCED), "t");
+		bool		is_denied = is(stored_decision(call), "deny") &&
+			!is(column_text(call, ROW_FORCED), "t");
 
 		texts[OUT_STATE] = is_denied && !has_state(call, "spent") && !has_state(call, "cancelled") ?
 			"denied" : column_text(call, ROW_STATE);
@@ -564,7 +568,8 @@ make_answer(const Call *call, TupleDesc desc)
 		texts[OUT_SCORE] = result_field(call, "score");
 		texts[OUT_REASONS] = result_field(call, "reasons");
 	}
-	return HeapTupleGetDatum(BuildTupleFromCStrings(TupleDescGetAttInMetadata(desc), (char **) texts));
+	return HeapTupleGetDatum(BuildTupleFromCStrings(TupleDescGetAttInMetadata(desc),
+													(char **) texts));
 }
 
 /* Return a word that a shopper may see.  It tells nothing about rules, lists or sanctions. */
@@ -594,7 +599,8 @@ shoppers_code(const Call *call, const char *decision, bool is_limit)
 static bool
 find_reset(const Call *call, const char **time)
 {
-	Datum		arguments[] = {CStringGetTextDatum(call->target.name), CStringGetTextDatum(call->limit),
+	Datum		arguments[] = {CStringGetTextDatum(call->target.name),
+							   CStringGetTextDatum(call->limit),
 	CStringGetTextDatum(call->event)};
 	RaIdentity	caller;
 	bool		found;

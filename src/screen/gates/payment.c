@@ -35,7 +35,8 @@ ra_gate_check(const RaTarget *target)
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("the table of gate \"%s\" cannot be a table of Citus", target->name),
 				 errhint("SELECT undistribute_table(%s)", quote_literal_cstr(target->table))));
-	if (!target->has_lifecycle || target->screen.decision_attno == 0 || target->screen.result_attno == 0)
+	if (!target->has_lifecycle || target->screen.decision_attno == 0 ||
+		target->screen.result_attno == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("gate \"%s\" lacks its screen or its life cycle", target->name),
@@ -76,7 +77,8 @@ ra_gate_fields(const RaTarget *target, Jsonb *payment, bool forced)
 					 errmsg("field \"%s\" must be left out", NameStr(att->attname)),
 					 errdetail("The gate fills it in."),
 					 errtablecol(target->rel, field->attno)));
-		if (!field->isnull && att->attlen == -1 && TypeCategory(att->atttypid) == TYPCATEGORY_STRING)
+		if (!field->isnull && att->attlen == -1 &&
+			TypeCategory(att->atttypid) == TYPCATEGORY_STRING)
 			trim_text(field);
 	}
 	return fields;

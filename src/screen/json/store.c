@@ -117,7 +117,8 @@ ra_decide_event(PG_FUNCTION_ARGS)
 	/* the source may change the row, so its result has a hash by which a retry is recognized */
 	if (target.reserved != 0)
 	{
-		Datum		json = CStringGetTextDatum(JsonbToCString(NULL, &PG_GETARG_JSONB_P(1)->root, 0));
+		Datum		json = CStringGetTextDatum(JsonbToCString(NULL, &PG_GETARG_JSONB_P(1)->root,
+															  0));
 		bytea	   *digest = DatumGetByteaPP(DirectFunctionCall1(sha256_bytea, json));
 
 		request = TextDatumGetCString(DirectFunctionCall2(binary_encode, PointerGetDatum(digest),
@@ -757,7 +758,8 @@ find_stored(const RaTarget *target, List *fields, const char *request)
 		Datum		stored = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, at++,
 										   &isnull);
 
-		if ((isnull != field->isnull || (!isnull && !ra_is_same_value(att, stored, field->value))) &&
+		if ((isnull != field->isnull || (!isnull &&
+										 !ra_is_same_value(att, stored, field->value))) &&
 			!marks_draft(target, field->attno))
 			ereport(ERROR,
 					(errcode(ERRCODE_UNIQUE_VIOLATION),

@@ -218,7 +218,8 @@ has_review(int32 stream_id, const char *key)
 {
 	static SPIPlanPtr plan = NULL;
 
-	return ra_screen_call(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, 'any')", 2, (Oid[]) {INT4OID, TEXTOID},
+	return ra_screen_call(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, 'any')", 2,
+						  (Oid[]) {INT4OID, TEXTOID},
 						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 }
 
@@ -230,7 +231,8 @@ follow_review(const Classifying *classified, const char *key, bool new_terms)
 	const RaReplicatedChange *change = classified->change;
 	RaPaymentState state = classified->transition.to;
 
-	return ra_screen_call(&plan, "SELECT risk_alert_internal._follow_review($1, $2, $3, $4, $5, $6)", 6,
+	return ra_screen_call(&plan,
+						  "SELECT risk_alert_internal._follow_review($1, $2, $3, $4, $5, $6)", 6,
 						  (Oid[]) {INT4OID, TEXTOID, TEXTOID, BOOLOID, TEXTOID, TIMESTAMPTZOID},
 						  (Datum[]) {Int32GetDatum(classified->stream_id), CStringGetTextDatum(key),
 									 CStringGetTextDatum(state == RA_PAID ? "paid" : state >= RA_OPEN ? "open" : "none"),

@@ -190,7 +190,8 @@ ra_held_was_approved(const RaAlertDraft *draft)
 	static SPIPlanPtr plan = NULL;
 
 	return draft->level.decision == RA_REVIEW &&
-		ra_screen_call(&plan, "SELECT risk_alert_internal._attempt_was_approved($1, $2, $3, $4, $5)", 5,
+		ra_screen_call(&plan,
+					   "SELECT risk_alert_internal._attempt_was_approved($1, $2, $3, $4, $5)", 5,
 					   (Oid[]) {INT4OID, TEXTOID, TEXTARRAYOID, TEXTARRAYOID, NUMERICOID},
 					   (Datum[]) {Int32GetDatum(draft->stream_id), draft->key, draft->rules, pairs_of(draft),
 								  draft->amount != (Datum) 0 ? draft->amount :

@@ -51,7 +51,8 @@ ra_apply_pass(RaScreen *screen)
 	values[0] = CStringGetTextDatum(screen->rs->fs.name);
 	values[1] = JsonbPGetDatum(event);
 	values[2] = lifted_rules(screen);
-	if (!ra_screen_call(&plan, "SELECT risk_alert_internal._use_pass($1, $2, $3)", 3, types, values))
+	if (!ra_screen_call(&plan, "SELECT risk_alert_internal._use_pass($1, $2, $3)", 3, types,
+						values))
 	{
 		if (screen->rs->fs.placement == NULL ||
 			!ra_screen_call(&elsewhere, "SELECT risk_alert_internal._use_pass_elsewhere($1, $2, $3)", 3, types, values))
@@ -77,7 +78,8 @@ ra_pass_has_covered(const RaScreen *screen)
 
 	return screen->rs->has_passes && screen->score.decision == RA_DENY && bms_is_empty(screen->score.unknown) &&
 		!ra_is_binding(screen->rs, &screen->score) &&
-		ra_screen_call(&plan, "SELECT risk_alert_internal._pass_has_covered($1, $2)", 2, (Oid[]) {TEXTOID, TEXTARRAYOID},
+		ra_screen_call(&plan, "SELECT risk_alert_internal._pass_has_covered($1, $2)", 2,
+					   (Oid[]) {TEXTOID, TEXTARRAYOID},
 					   (Datum[]) {CStringGetTextDatum(screen->rs->fs.name), lifted_rules(screen)});
 }
 

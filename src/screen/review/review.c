@@ -342,7 +342,8 @@ note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot
 	terms = ra_stored_terms(&stored, earlier);
 	if (earlier != (Datum) 0 && datumIsEqual(terms, earlier, false, -1))
 		return;
-	(void) ra_screen_call(&plan, "SELECT risk_alert_internal._note_terms($1, $2, $3, NULLIF($4, ''))", 4,
+	(void) ra_screen_call(&plan,
+						  "SELECT risk_alert_internal._note_terms($1, $2, $3, NULLIF($4, ''))", 4,
 						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, BYTEAOID},
 						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key), terms,
 									 begins && stored.rs->lifecycle.joins_terms ?
@@ -620,6 +621,7 @@ begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, Time
 							  "SELECT risk_alert_internal._begin_review($1, $2, $3, $4, $5, $6, $7)",
 							  lengthof(types), types, values);
 	return replaces || (ra_key_has_retired(stream_id, key) &&
-						ra_screen_call(&continuing, "SELECT risk_alert_internal._continue_review($1, $2)",
+						ra_screen_call(&continuing,
+									   "SELECT risk_alert_internal._continue_review($1, $2)",
 									   2, types, values));
 }
