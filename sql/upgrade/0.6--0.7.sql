@@ -59,3 +59,11 @@ ALTER TABLE risk_alert.alert_change DROP CONSTRAINT alert_change_action_check,
         CHECK (action IN ('acknowledged', 'assigned', 'unassigned', 'noted', 'resolved', 'reopened', 'escalated', 'snoozed',
                           'unsnoozed', 'cleared', 'uncleared', 'approved', 'denied', 'withdrawn'));
 ALTER TABLE IF EXISTS risk_alert.followed ADD COLUMN definition jsonb;
+ALTER TABLE risk_alert.alert_event ADD COLUMN reasons jsonb, ADD COLUMN rule_set_version bigint;
+DO $verdict$
+BEGIN
+    IF to_regtype('risk_alert_internal._payment') IS NOT NULL THEN
+        ALTER TYPE risk_alert_internal._payment ADD ATTRIBUTE verdict jsonb;
+    END IF;
+END
+$verdict$;

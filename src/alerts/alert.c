@@ -666,11 +666,13 @@ take_back_revised(void)
 					 " OR EXISTS (SELECT FROM risk_alert.alert a WHERE a.alert_id = e.alert_id"
 					 " AND a.status <> 'resolved' FOR NO KEY UPDATE SKIP LOCKED)))"
 					 " RETURNING d.n, e.alert_id, d.rules, e.rules AS former, e.amount, e.score,"
-					 " e.decision, d.new_pair, e.pairs, d.pairs AS more)"
+					 " e.decision, d.new_pair, e.pairs, d.pairs AS more, e.reasons)"
 					 " SELECT g.n, a.*, g.alert_id, g.amount, g.former || ARRAY(SELECT r"
 					 " FROM unnest(g.rules) r WHERE r <> ALL (g.former)), g.score,"
 					 " g.decision = 'deny', CASE WHEN g.pairs IS NOT NULL"
-					 " THEN ARRAY(SELECT DISTINCT unnest(g.pairs || g.more)) END"
+					 " THEN ARRAY(SELECT DISTINCT unnest(g.pairs || g.more)) END,"
+					 " (SELECT jsonb_agg(r) FROM jsonb_array_elements(g.reasons) r"
+					 " WHERE r ->> 'rule' <> ALL (g.rules))"
 					 " FROM gone g LEFT JOIN LATERAL (SELECT a.alert_id,"
 					 " a.event_time, a.score, a.decision, a.severity, a.status,"
 					 " (a.rules <@ g.rules OR a.rules = g.former) AND NOT g.rules <@ a.rules"
@@ -693,6 +695,9 @@ take_back_revised(void)
 			draft->all_rules = SPI_getbinval(tuple, desc, 11, &isnull);
 			draft->former_score = DatumGetInt32(SPI_getbinval(tuple, desc, 12, &isnull));
 			draft->was_denied = DatumGetBool(SPI_getbinval(tuple, desc, 13, &isnull)) && !isnull;
+			draft->former_reasons = SPI_getbinval(tuple, desc, 15, &isnull);
+			if (isnull)
+				draft->former_reasons = (Datum) 0;
 		}
 		draft->all_pairs = SPI_getbinval(tuple, desc, 14, &isnull);
 		if (isnull)
@@ -933,7 +938,7 @@ insert_events(void)
 		{"stream_id", INT4OID}, {"event_key", TEXTOID}, {"alert_id", INT8OID},
 		{"event_time", TIMESTAMPTZOID}, {"score", INT4OID}, {"rules", TEXTARRAYOID},
 		{"replica_id", UUIDOID}, {"wait", INT8OID}, {"decision", TEXTOID}, {"amount", NUMERICOID},
-		{"pairs", TEXTARRAYOID}
+		{"pairs", TEXTARRAYOID}, {"reasons", JSONBOID}, {"rule_set_version", INT8OID}
 	};
 	static RaInsert insert = {"alert_event", columns, lengthof(columns)};
 	bool		begun = false;
@@ -958,7 +963,10 @@ insert_events(void)
 					CStringGetTextDatum(ra_decision_names[draft->was_denied ? RA_DENY :
 														  draft->level.decision]),
 					draft->amount,
-					draft->all_pairs != (Datum) 0 ? draft->all_pairs : draft->hits.pairs});
+					draft->all_pairs != (Datum) 0 ? draft->all_pairs : draft->hits.pairs,
+					draft->former_reasons == (Datum) 0 ? draft->reasons :
+					DirectFunctionCall2(jsonb_concat, draft->former_reasons, draft->reasons),
+					Int64GetDatum(draft->version)});
 	}
 	if (begun)
 		ra_insert_end(&insert);

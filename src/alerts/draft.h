@@ -74,6 +74,7 @@ struct RaAlertDraft
 	Datum		counted_amount; /* if "counted", the amount with which the event was counted */
 	bool		extends;		/* if "counted", true if the alert should show this result's further rule */
 	Datum		all_rules;		/* in a partial revision, the old and new rules as text[], until SPI_finish() */
+	Datum		former_reasons; /* in a partial revision, the reasons of the other rules, or 0 */
 	int			former_score;	/* in a partial revision, the event's score so far */
 	bool		was_denied;
 	int64		open_id;		/* latest alert that can absorb the event, or 0 */

@@ -10,7 +10,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
   FROM (VALUES
     ('cleaned', 'alert: event_key entity reasons features hits pairs; alert_change: note event_key;
         clearance: name entity event_key reason withdrawn_for list entry listed_name;
-        alert_event: event_key event_id pairs; failed_evaluation: event_key event_id message;
+        alert_event: event_key event_id pairs reasons; failed_evaluation: event_key event_id message;
         case_file: title entity external_id; case_change: note; case_subject: value; party_action: parts terms note;
         global_lost: note; list_change: value; list_entry: value note; list_past: value note;
         proposal: note reason; refused_event: event_key entity reasons features event error hits;

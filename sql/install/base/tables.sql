@@ -722,6 +722,8 @@ CREATE TABLE risk_alert.alert_event (
     decision    text,
     amount      numeric,
     pairs       text[],
+    reasons     jsonb,
+    rule_set_version bigint,
     PRIMARY KEY (stream_id, event_id, event_time, wait)
 );
 -- From PostgreSQL 18 on no row of a published table can be deleted if that takes a generated column to name it
@@ -740,6 +742,8 @@ COMMENT ON COLUMN risk_alert.alert_event.wait IS 'wait of the rules that scored 
 COMMENT ON COLUMN risk_alert.alert_event.decision IS 'its decision; NULL if unknown, see view alert_events';
 COMMENT ON COLUMN risk_alert.alert_event.amount IS 'its amount when it was scored';
 COMMENT ON COLUMN risk_alert.alert_event.pairs IS 'digests of all hits that it has had';
+COMMENT ON COLUMN risk_alert.alert_event.reasons IS 'its own reasons; NULL if they were erased, or it is from before 0.7';
+COMMENT ON COLUMN risk_alert.alert_event.rule_set_version IS 'version of the rules that scored it; NULL if it is from before 0.7';
 COMMENT ON COLUMN risk_alert.alert_event.replica_id IS 'tells an alert''s events apart in logical replication';
 COMMENT ON INDEX risk_alert.alert_event_identity IS 'finds the events of an alert';
 COMMENT ON INDEX risk_alert.alert_event_key IS 'finds the alerts of a row by its key';

@@ -76,6 +76,20 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._forget_alerts(bigint[], text[]) IS 'internal: makes alerts anonymous';
 
+-- Erases the reasons of the person's events, also in other people's alerts, and of all events in the alerts "about" the person
+CREATE FUNCTION risk_alert_internal._forget_reasons(who risk_alert_internal._subject, keys text[], times timestamptz[], about bigint[])
+    RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    UPDATE risk_alert.alert_event e SET reasons = NULL
+     WHERE e.alert_id = ANY (about || ARRAY(SELECT v.alert_id FROM risk_alert_internal._events_with(keys, who.ids) v))
+       AND (e.alert_id = ANY (about) OR (e.event_key, e.event_time) IN (SELECT * FROM unnest(keys, times)))
+       AND e.reasons IS NOT NULL AND risk_alert_internal._holds_on(e.alert_id) IS NULL
+$$;
+COMMENT ON FUNCTION risk_alert_internal._forget_reasons(risk_alert_internal._subject, text[], timestamptz[], bigint[]) IS
+    'internal: erases the reasons of events';
+
 -- Blanks the value in other people's rows, and reports the free texts that may still mention it
 CREATE FUNCTION risk_alert_internal._forget_mentions(who risk_alert_internal._subject, OUT mentions bigint,
                                                      OUT kept text[])
@@ -91,7 +105,7 @@ BEGIN
         EXECUTE format('UPDATE %s t SET (%s) = ROW(%s) WHERE %s', store.relation, store.columns, store.blanked,
                        store.mentions) USING who;
         GET DIAGNOSTICS counted = ROW_COUNT;
-        mentions := mentions + counted;
+        mentions := mentions + counted * (store.relation <> 'risk_alert.alert_event')::int;      -- mostly copies of an alert's
     END LOOP;
     -- Blanking a note must not create a new version of the list entry, so delete the rows that trigger keep_past
     -- has just written.  They are the only rows of the history that still have the value.
@@ -309,6 +323,7 @@ BEGIN
     -- 2. Erase what is the person's own
     PERFORM risk_alert_internal._check_nothing_missed(who, keys, times, anonymous, lists);
     erased := risk_alert_internal._forget_alerts(anonymous, entities.own);
+    PERFORM risk_alert_internal._forget_reasons(who, keys, times, about);
     cases := risk_alert_internal._forget_cases(who, entities.own, alerts.showing || about);
     WITH gone AS (
         DELETE FROM risk_alert.refused_event r

@@ -22,6 +22,9 @@ CREATE INDEX alert_event_search ON risk_alert.alert_event
     USING gin (risk_alert_internal._search_keys(event_key)) WITH (gin_pending_list_limit = 512)
     WHERE pg_catalog.ltrim(event_key, '0123456789') <> '';
 COMMENT ON INDEX risk_alert.alert_event_search IS 'finds the keys that may contain a value, other than integers';
+CREATE INDEX alert_event_reasons ON risk_alert.alert_event
+    USING gin (risk_alert_internal._search_keys(reasons)) WITH (gin_pending_list_limit = 512) WHERE reasons IS NOT NULL;
+COMMENT ON INDEX risk_alert.alert_event_reasons IS 'finds the events whose reasons may mention a value';
 CREATE INDEX alert_change_search ON risk_alert.alert_change
     USING gin (risk_alert_internal._search_keys(note)) WITH (gin_pending_list_limit = 512) WHERE note IS NOT NULL;
 COMMENT ON INDEX risk_alert.alert_change_search IS 'finds the notes that may mention a value';
@@ -47,9 +50,9 @@ COMMENT ON INDEX risk_alert.refused_event_columns IS 'finds the refused rows tha
 -- Columns named features, reasons, event and error are treated as in table refused_event, and need its columns
 -- stream_id and rule_set_version; all others are free text.
 --
--- "id" is the primary key and "search" the expression of the index; both are NULL if the table is read in full.
--- "entity" and "value" are expressions for what the row is about, or NULL.  "condition" selects the rows to
--- consider.
+-- "id" is an indexed column, usually the primary key, and "search" the expression of the index; both are NULL if the
+-- table is read in full.  "entity" and "value" are expressions for what the row is about, or NULL.  "condition"
+-- selects the rows to consider.
 CREATE FUNCTION risk_alert_internal._stores()
     RETURNS TABLE (relation text, title text, columns text[], id text, search text, entity text, value text,
                    condition text)
@@ -58,6 +61,8 @@ CREATE FUNCTION risk_alert_internal._stores()
 AS $$
     VALUES ('alert', NULL, '{features,reasons}'::text[], 'alert_id', 'entity, features, reasons', 't.entity', NULL,
             't.stream_id = ANY (($1).ids || ($1).readers) AND t.event_key IS NOT NULL'),
+           ('alert_event', NULL, '{reasons}', 'alert_id', 'reasons', NULL, NULL,
+            't.stream_id + 0 = ANY (($1).ids || ($1).readers)'),      -- "+ 0" prevents a scan of the primary key
            ('refused_event', NULL, '{features,reasons,event,error}', 'refused_id',
             'event_key, entity, features, reasons, event, error', 't.entity', NULL,
             't.stream_id = ANY (($1).ids || ($1).readers)'),
@@ -179,6 +184,7 @@ AS $$
            LATERAL (
                SELECT string_agg(n, ', '), string_agg(format('risk_alert_internal.' || CASE
                           WHEN n IN ('features', 'event') THEN '_values_without(t.%I, t.stream_id, t.rule_set_version, $1)'
+                          WHEN s.relation = 'alert_event' THEN '_reasons_without(t.%I, ''{}'', t.stream_id, t.rule_set_version, $1)'
                           WHEN n = 'reasons' THEN '_reasons_without(t.%I, t.features, t.stream_id, t.rule_set_version, $1)'
                           WHEN n = 'error' THEN '_text_without(t.%I, ($1).in_error, NULL)'
                           ELSE '_note_without(t.%I, %s, %s, $1)' END,
@@ -188,7 +194,7 @@ AS $$
                   CASE WHEN s.title IS NULL THEN 'true' ELSE format('concat_ws('' '', %s) ~ ($1).anywhere', c.list) END,
                   c.list, c.blanked) m (mentions),
            LATERAL (SELECT CASE
-               WHEN s.relation IN ('alert', 'alert_change', 'clearance') THEN 'risk_alert_internal._holds_on(t.alert_id)'
+               WHEN s.relation IN ('alert', 'alert_event', 'alert_change', 'clearance') THEN 'risk_alert_internal._holds_on(t.alert_id)'
                WHEN s.relation IN ('case_file', 'case_change')
                THEN '(SELECT ARRAY[c.case_id] FROM risk_alert.case_file c WHERE c.case_id = t.case_id AND c.held)' END) h (holds),
            concat(' AND ' || h.holds || ' IS NULL') not_held

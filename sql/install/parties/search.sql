@@ -120,14 +120,24 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unique_columns(text) IS 'internal: the text and uuid columns that begin a unique index, except the key';
 
-CREATE FUNCTION risk_alert_internal._search_all(words text, caller_path text)
+CREATE FUNCTION risk_alert_internal._search_all(words text, caller_path text, labelled bool DEFAULT true)
     RETURNS TABLE (found text, stream text, kind text, column_name name, value text, name text, event_time timestamptz)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 5
     SET search_path = pg_catalog, pg_temp
     SET jit = off
 AS $$
+DECLARE
+    named CONSTANT text[] := regexp_match(words, '^([^ =:]+)[ =:]+#?(.+)$');
+    noun CONSTANT text := lower(named[1]);
 BEGIN
     PERFORM risk_alert_internal._not_null('words', words), risk_alert_internal._check_length('name', words);
+
+    -- "Payment 17" and "card_id 4242" say what to look for.  They may also be a name, so all words are searched too.
+    IF labelled AND (noun IN ('payment', 'event')
+                     OR EXISTS (SELECT FROM risk_alert_internal._party_columns(NULL) c WHERE noun IN (lower(c.kind), lower(c.attname)))) THEN
+        RETURN QUERY SELECT * FROM risk_alert_internal._search_all(named[2], caller_path, false) f
+                      WHERE CASE f.found WHEN 'payment' THEN noun IN ('payment', 'event') ELSE noun IN (lower(f.kind), lower(f.column_name)) END;
+    END IF;
     RETURN QUERY
         WITH party AS MATERIALIZED (
             SELECT DISTINCT ON (c.stream, c.column_name) c.* FROM risk_alert_internal._party_columns(NULL) c
@@ -170,7 +180,7 @@ BEGIN
          ORDER BY 1, 7 DESC NULLS LAST, 2, 3, 5 LIMIT 50;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._search_all(text, text) IS 'internal: see search()';
+COMMENT ON FUNCTION risk_alert_internal._search_all(text, text, bool) IS 'internal: see search()';
 
 CREATE TYPE risk_alert_internal._found AS (found text, stream text, kind text, column_name name, value text, name text, event_time timestamptz);
 COMMENT ON TYPE risk_alert_internal._found IS 'internal: a row of search()';
@@ -189,7 +199,8 @@ BEGIN ATOMIC
 END;
 COMMENT ON FUNCTION risk_alert.search(text) IS
     'returns up to 50 payments and parties of all streams: the payments with this key, also refused ones, and '
-    'the parties with this value, or with this name in a referenced table. `event_time` is that of the latest payment';
+    'the parties with this value, or with this name in a referenced table. The words can begin with payment, a column or a '
+    'kind, as in card_id 4242. `event_time` is that of the latest payment';
 REVOKE ALL ON FUNCTION risk_alert.search(text) FROM PUBLIC;
 
 -- Returns the columns and values that identify a party's payments.  If the party is a column of a reference, such
@@ -211,11 +222,11 @@ COMMENT ON FUNCTION risk_alert_internal._party_values(text, text, text) IS 'inte
 
 CREATE TYPE risk_alert_internal._payment AS (
     stream text, event_key text, event_time timestamptz, amount numeric, currency text, fate text, is_fraud bool, rules text[],
-    reasons jsonb, alert_id bigint, refused_id bigint, event jsonb);
+    reasons jsonb, alert_id bigint, refused_id bigint, event jsonb, verdict jsonb);
 COMMENT ON TYPE risk_alert_internal._payment IS 'internal: a row of party_payments()';
 
--- Adds to each event the fate of its payment.  An earlier attempt of a payment has no row in payment_fates(), and
--- counts as refused.
+-- Adds to each event the fate of its payment, and its verdict.  An earlier attempt of a payment has no row in
+-- payment_fates(), and counts as refused.
 CREATE FUNCTION risk_alert_internal._with_fates(stream text, events risk_alert_internal._event_row[], caller_path text)
     RETURNS SETOF risk_alert_internal._payment
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -235,9 +246,15 @@ BEGIN
         SELECT s.stream, e.event_key, e.event_time,
                COALESCE(f.amount, CASE WHEN e.event ->> s.amount::text ~ '^-?[0-9.]+$' THEN (e.event ->> s.amount::text)::numeric END),
                NULLIF(f.currency, 'unknown'), COALESCE(f.fate, CASE WHEN e.source = 'refused' THEN 'refused' WHEN fates IS NOT NULL THEN 'draft' END),
-               f.is_fraud IS TRUE, e.rules, e.reasons, e.alert_id, e.refused_id, e.event
+               f.is_fraud IS TRUE, e.rules, e.reasons, e.alert_id, e.refused_id, e.event,
+               CASE WHEN v.event_key IS NOT NULL
+                    THEN jsonb_build_object('state', v.state, 'decided_by', v.decided_by, 'decided_at', v.decided_at, 'note', v.note) END
           FROM risk_alert.streams s, unnest(events) e
           LEFT JOIN unnest(fates) f ON f.event_key = e.event_key AND f.refused_id IS NOT DISTINCT FROM e.refused_id
+          LEFT JOIN (SELECT DISTINCT ON (r.event_key) r.* FROM risk_alert.reviews r
+                      WHERE r.stream = _with_fates.stream AND r.event_key = ANY (ARRAY(SELECT u.event_key FROM unnest(events) u))
+                        AND r.state IN ('approved', 'denied')
+                      ORDER BY r.event_key, r.decided_at DESC) v ON v.event_key = e.event_key AND (v.refused OR e.refused_id IS NULL)
          WHERE s.stream = _with_fates.stream;
 END
 $$;
@@ -273,7 +290,7 @@ BEGIN ATOMIC
      ORDER BY p.event_time DESC, p.stream, p.refused_id, p.event_key DESC LIMIT max_rows;
 END;
 COMMENT ON FUNCTION risk_alert.party_payments(text, text, timestamptz, int) IS
-    'returns the latest payments of a party in all streams, also refused ones, with their fates and reasons';
+    'returns the latest payments of a party in all streams, also refused ones, with their fates, reasons and verdicts';
 REVOKE ALL ON FUNCTION risk_alert.party_payments(text, text, timestamptz, int) FROM PUBLIC;
 
 -- Returns the values of a limit's entity and maximum for a row, under the names that limit_status() takes

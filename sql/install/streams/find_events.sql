@@ -67,8 +67,10 @@ COMMENT ON FUNCTION risk_alert_internal._screen_columns(regclass, name) IS
     'internal: SQL for what the screen has written into t; NULL where there is no column that the reader may read';
 
 -- Combines what the screen wrote in a row with what alert_event has about it.  An event can have several rows
--- there, one for each wait of a delayed rule.  An alert's reasons are used only if it has no other event, since
--- they might be another event's.
+-- there, one for each wait of a delayed rule.  Those of refused attempts with the same key come last.
+--
+-- This reads a stored format: before 0.7, an event had no reasons of its own.  It gets those of its alert if it
+-- raised that alert, and no other event has replaced them.
 CREATE FUNCTION risk_alert_internal._recorded_decision(of_stream int, key text, at timestamptz, decision text, score int,
                                                        skipped text, result jsonb, OUT r risk_alert_internal._event_row)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -86,8 +88,16 @@ BEGIN
     END IF;
     FOR e IN SELECT * FROM risk_alert.alert_event v
               WHERE (v.stream_id, v.event_id, v.event_time) = (of_stream, risk_alert_internal._event_id(key), at)
-              ORDER BY v.wait
+              ORDER BY v.wait < 0, v.wait
     LOOP
+        IF e.rule_set_version IS NULL THEN
+            SELECT a.reasons, a.rule_set_version INTO e.reasons, e.rule_set_version FROM risk_alert.alert a
+             WHERE (a.alert_id, a.event_key) = (e.alert_id, key) AND (a.events = 1 OR a.first_rules IS NULL);
+        END IF;
+        r.reasons := COALESCE(r.reasons || to_jsonb(ARRAY(SELECT o FROM jsonb_array_elements(e.reasons) o
+                                                           WHERE NOT r.reasons @> jsonb_build_array(jsonb_build_object('rule', o -> 'rule')))),
+                              e.reasons);
+        r.rule_set_version := COALESCE(r.rule_set_version, e.rule_set_version);
         r.rules := r.rules || ARRAY(SELECT n FROM unnest(e.rules) n WHERE (n = ANY (r.rules)) IS NOT TRUE);
         CONTINUE WHEN r.alert_id IS NOT NULL;
         r.alert_id := e.alert_id;
@@ -95,10 +105,6 @@ BEGIN
             r.decision := e.decision;
             r.score := e.score;
             r.recorded_by := 'alert';
-        END IF;
-        IF result IS NULL AND r.decision = e.decision AND (r.score = e.score) IS NOT FALSE THEN
-            SELECT a.reasons, a.rule_set_version INTO r.reasons, r.rule_set_version FROM risk_alert.alert a
-             WHERE a.alert_id = e.alert_id AND a.events = 1 AND a.event_key = key;
         END IF;
     END LOOP;
 END
