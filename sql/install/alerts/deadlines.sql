@@ -42,6 +42,8 @@ BEGIN
     INSERT INTO risk_alert.alert_deadline (severity, within)
         SELECT set_deadline.severity, set_deadline.within WHERE set_deadline.within IS NOT NULL
         ON CONFLICT (severity) DO UPDATE SET within = EXCLUDED.within;
+    PERFORM risk_alert_internal._audit_setting(format('deadline of %s alerts', set_deadline.severity),
+                                               'due within ' || risk_alert_internal._interval_words(set_deadline.within));
     IF risk_alert_internal._other_nodes(NULL) <> '{}' THEN
         RAISE NOTICE 'the deadline applies only to the alerts of this node' USING HINT = 'Set it on every node.';
     END IF;

@@ -17,6 +17,7 @@ BEGIN
     DELETE FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id RETURNING t.* INTO o;
     o.stream_id := s.stream_id;
     o.payload := columns[1];
+    PERFORM risk_alert_internal._audit_setting('payload column of ' || s.name, o.payload);
     PERFORM risk_alert_internal._store_options(o);
 END
 $$;

@@ -40,7 +40,7 @@ DECLARE
       create_rule() alter_rule() drop_rule() _create_rule() _alter_rule() _drop_rule()
       set_deadline() set_breaker() _set_breaker() set_audit_sample() _set_audit_sample()
       create_list() drop_list() _create_list() _drop_list() grant_list() revoke_list() _grant_list()
-      plan_rules() _plan_rules() _try_import() _describe_changes() _describe_decisions() _compare_decisions() _lacking()
+      plan_rules() _plan_rules() _try_import() _describe_changes() _in_words() _describe_decisions() _compare_decisions() _lacking()
       _document_objects() _file_attributes() _file_defaults() _plain_reason() _parse_document() _exported_json() _check_document() _table_named()
       import_rules() _import_document() _import_rules() restore_rule_set() _restore_rule_set()
       _check_proposed_statements() _begin_trial() _end_trial() _propose_changes()

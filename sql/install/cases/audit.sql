@@ -14,14 +14,14 @@ CREATE TABLE risk_alert.audit_entry (
     action      text NOT NULL,
     detail      text
 );
-COMMENT ON TABLE risk_alert.audit_entry IS 'changes of screens and sanctions lists, which have no history of their own';
+COMMENT ON TABLE risk_alert.audit_entry IS 'changes of screens, sanctions lists and settings, which have no history of their own';
 COMMENT ON COLUMN risk_alert.audit_entry.entry_id IS 'number of the entry';
 COMMENT ON COLUMN risk_alert.audit_entry.changed_at IS 'when the change was made';
 COMMENT ON COLUMN risk_alert.audit_entry.changed_by IS 'who has made it';
-COMMENT ON COLUMN risk_alert.audit_entry.kind IS 'screen or sanctions';
-COMMENT ON COLUMN risk_alert.audit_entry.object IS 'name of the stream or list';
+COMMENT ON COLUMN risk_alert.audit_entry.kind IS 'screen, sanctions or setting';
+COMMENT ON COLUMN risk_alert.audit_entry.object IS 'name of the stream or list, or of the setting';
 COMMENT ON COLUMN risk_alert.audit_entry.action IS 'what was done';
-COMMENT ON COLUMN risk_alert.audit_entry.detail IS 'the screen as it is now, or the numbers of a load';
+COMMENT ON COLUMN risk_alert.audit_entry.detail IS 'the screen or setting as it is now, or the numbers of a load';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.audit_entry', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.audit_entry_entry_id_seq', '');
 
@@ -72,6 +72,25 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._audit_screen(int, regclass, text, oid) IS
     'internal: records that a command has changed the screens of a table';
+
+CREATE FUNCTION risk_alert_internal._interval_words(length interval) RETURNS text
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$ SELECT risk_alert_internal._written_object('', jsonb_build_object('within', length), '{}') ->> 'within' $$;
+COMMENT ON FUNCTION risk_alert_internal._interval_words(interval) IS 'internal: an interval in words, whatever the session''s settings';
+
+-- Logs a setting that is no part of a rule set.  Without a "detail", it was removed.  The callers are SECURITY DEFINER, which
+-- does not change the setting "role".
+CREATE FUNCTION risk_alert_internal._audit_setting(object text, detail text, if_changed bool DEFAULT false) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    INSERT INTO risk_alert.audit_entry (changed_by, kind, object, action, detail)
+    SELECT COALESCE(NULLIF(current_setting('role'), 'none'), session_user), 'setting', $1, CASE WHEN $2 IS NULL THEN 'removed' ELSE 'set' END, $2
+     WHERE NOT if_changed OR (SELECT e.detail IS DISTINCT FROM $2 FROM risk_alert.audit_entry e
+                               WHERE (e.kind, e.object) = ('setting', $1) ORDER BY e.entry_id DESC LIMIT 1) IS NOT FALSE
+$$;
+COMMENT ON FUNCTION risk_alert_internal._audit_setting(text, text, bool) IS 'internal: records the new value of a setting';
 
 CREATE INDEX alert_change_audit ON risk_alert.alert_change (changed_by, changed_at, change_id) WHERE changed_by IS NOT NULL;
 COMMENT ON INDEX risk_alert.alert_change_audit IS 'pages through the audit log';
@@ -155,14 +174,36 @@ CREATE FUNCTION risk_alert_internal._audit_version(of_stream int, of_version big
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT concat_ws(', in ', string_agg(DISTINCT d.name, ', ' ORDER BY d.name), 'version ' || of_version)
-      FROM (SELECT COALESCE(part ->> 'name', m.key) AS name
-              FROM risk_alert.rule_set v, jsonb_each(v.definition) m, jsonb_path_query(m.value, '$[*]') part
-             WHERE v.stream_id = of_stream AND v.version IN (of_version - 1, of_version) AND of_version > 1
-             GROUP BY m.key, part HAVING count(*) = 1) d
+    SELECT concat_ws(' ', 'Version ' || of_version || '.', CASE
+               WHEN v.definition ? 'unwatched' THEN 'Stops watching the table.'
+               WHEN b.definition IS NULL THEN CASE of_version WHEN 1 THEN 'Begins to watch the table.' END
+               ELSE (SELECT string_agg(c.description, ' ')
+                       FROM (SELECT array_agg(risk_alert_internal._written(risk_alert_internal._document(
+                                        risk_alert_internal._with_screen(d.definition, d.screens)), risk_alert_internal._spellings(of_stream))
+                                        ORDER BY d.n)
+                               FROM (VALUES (1, b.definition, COALESCE(b.screens, v.screens)), (2, v.definition, v.screens)) d (n, definition, screens)
+                            ) w (documents),
+                            risk_alert_internal._describe_changes(v.stream, w.documents[1], w.documents[2], true) c
+                      WHERE v.definition IS NOT NULL) END)
+      FROM risk_alert.rule_set v LEFT JOIN risk_alert.rule_set b ON (b.stream_id, b.version) = (of_stream, of_version - 1)
+     WHERE (v.stream_id, v.version) = (of_stream, of_version)
 $$;
-COMMENT ON FUNCTION risk_alert_internal._audit_version(int, bigint) IS
-    'internal: names the rules, features and settings in which a version differs from the one before';
+COMMENT ON FUNCTION risk_alert_internal._audit_version(int, bigint) IS 'internal: says how a version differs from the one before';
+
+-- The log stores a screen as the definition of its trigger, whose first two arguments have no names
+CREATE FUNCTION risk_alert_internal._screen_in_words(state text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT concat_ws('; ', CASE WHEN state ~ 'disabled: BEFORE' THEN 'disabled' END,
+                     CASE WHEN state ~ 'BEFORE INSERT OR UPDATE' THEN 'checks new and changed rows' ELSE 'checks new rows' END
+                         || CASE WHEN state ~ ' WHEN [(]' THEN ' that meet a condition' ELSE '' END,
+                     string_agg(COALESCE(replace(o[1], '_', ' '), CASE m.n WHEN 1 THEN 'score column' ELSE 'decision column' END)
+                                || ' is ' || o[2], '; ' ORDER BY m.n))
+      FROM regexp_matches(substring(state, 'screen[(].*'), '''((?:[^'']|'''')*)''', 'g') WITH ORDINALITY m (argument, n),
+           regexp_match(m.argument[1], '^(?:([a-z_]+)=)?(.+)$') o
+$$;
+COMMENT ON FUNCTION risk_alert_internal._screen_in_words(text) IS 'internal: a result of _screen_state() in words';
 
 CREATE FUNCTION risk_alert_internal._action_object(a risk_alert.party_action) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -234,7 +275,9 @@ BEGIN
                                    (p.decided_at, p.decided_by, CASE WHEN p.approved THEN 'approved' ELSE 'rejected' END,
                                     p.reason)) s (at, role, action, note)
             UNION ALL
-            SELECT e.changed_at, e.changed_by::text, e.kind, e.object, e.action, e.detail, NULL FROM risk_alert.audit_entry e
+            SELECT e.changed_at, e.changed_by::text, e.kind, e.object, e.action,
+                   CASE e.kind WHEN 'screen' THEN risk_alert_internal._screen_in_words(e.detail) ELSE e.detail END, NULL
+              FROM risk_alert.audit_entry e
             UNION ALL
             SELECT s.at, s.role::text, 'clearance', c.clearance_id::text, s.action,
                    concat(c.name, ' against ', c.listed_name, ' in ', c.stream), s.note
@@ -271,7 +314,8 @@ CREATE FUNCTION risk_alert_internal._audit_kinds()
 AS $$
     VALUES ('alert', 'alert_history'), ('case', 'cases'), ('list', 'list_history'), ('rules', 'rule_set_history'),
            ('proposal', 'proposals'), ('key', 'api_keys'), ('erasure', 'erasures'), ('screen', 'rule_set_history'),
-           ('clearance', 'clearances'), ('sanctions', 'sanctions_lists'), ('party', 'party_actions')
+           ('clearance', 'clearances'), ('sanctions', 'sanctions_lists'), ('party', 'party_actions'),
+           ('setting', 'rule_set_history')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._audit_kinds() IS
     'internal: the subjects of the audit log, and the views whose privileges apply to them';
@@ -290,7 +334,7 @@ BEGIN
     PERFORM risk_alert_internal._check_page_size(max_rows), risk_alert_internal._check_length('name', of_role);
     IF kinds = '{}' THEN
         RAISE invalid_parameter_value USING MESSAGE = 'kind is not known', DETAIL = format('It is "%s".', left(of_kind, 100)),
-            HINT = 'Kinds are: alert, case, list, rules, proposal, key, erasure, screen, clearance, sanctions, party.';
+            HINT = 'Kinds are: alert, case, list, rules, proposal, key, erasure, screen, clearance, sanctions, party, setting.';
     END IF;
     RETURN QUERY SELECT * FROM (
         SELECT l.*, NULLIF(g.node, '')
@@ -304,5 +348,5 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert.audit_log(text, text, timestamptz, int) IS
     'returns a page of who did what on all nodes, latest first. The kinds are alert, case, list, rules, proposal, key, '
-    'erasure, screen, clearance, sanctions and party. Pass the last row''s `changed_at` as `before` for the next page';
+    'erasure, screen, clearance, sanctions, party and setting. Pass the last row''s `changed_at` as `before` for the next page';
 REVOKE ALL ON FUNCTION risk_alert.audit_log(text, text, timestamptz, int) FROM PUBLIC;

@@ -259,6 +259,9 @@ BEGIN
                group_wait = excluded.group_wait, group_interval = excluded.group_interval,
                retry_wait = excluded.retry_wait, retry_for = excluded.retry_for,
                sender_seen_at = excluded.sender_seen_at;
+        PERFORM risk_alert_internal._audit_setting('destination ' || n.name, concat_ws('; ', n.kind,
+            'streams ' || array_to_string(n.streams, ', '), 'rules ' || array_to_string(n.rules, ', '),
+            'severities ' || array_to_string(n.severities, ', '), 'events ' || array_to_string(n.events, ', ')), true);
 
         FOR unknown IN
             SELECT 'stream' AS what, u.name FROM unnest(n.streams) u (name)
@@ -893,6 +896,7 @@ DECLARE
 BEGIN
     DELETE FROM risk_alert.delivery o WHERE o.destination_id = d.destination_id;
     DELETE FROM risk_alert.destination t WHERE t.destination_id = d.destination_id;
+    PERFORM risk_alert_internal._audit_setting('destination ' || d.name, NULL);
 END
 $$;
 COMMENT ON FUNCTION risk_alert.drop_destination(text) IS

@@ -85,6 +85,7 @@ BEGIN
         OR (NOT allow AND g.list_id = target AND g.grantee::oid = role);
     INSERT INTO risk_alert.list_grant (list_id, grantee, granted_by) SELECT target, role, pg_get_userbyid(caller) WHERE allow
         ON CONFLICT DO NOTHING;
+    PERFORM risk_alert_internal._audit_setting(format('grant of list %s to %s', list_name, role_name), CASE WHEN allow THEN 'may change its entries' END);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._grant_list(text, text, bool, bigint) IS 'internal: see grant_list() and revoke_list()';

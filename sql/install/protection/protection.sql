@@ -224,7 +224,10 @@ BEGIN
             MESSAGE = format('cause "%s" cannot be accepted', wanted),
             DETAIL = format('Only these causes can be intended: %s.', array_to_string(acceptable, ', ')),
             HINT = format('SELECT name, object, remedy FROM risk_alert.protection_causes WHERE stream = %L', s.name);
-    ELSIF NOT accepted THEN
+    END IF;
+    PERFORM risk_alert_internal._audit_setting(format('exception from the protection of %s for %s', s.name, concat_ws(' of ', wanted, of_object)),
+                                               CASE WHEN accepted THEN 'accepted as intended' END);
+    IF NOT accepted THEN
         DELETE FROM risk_alert.accepted_cause a
          WHERE (a.stream_id, a.name, a.object) = (s.stream_id, wanted, COALESCE(of_object, ''));
         RETURN;

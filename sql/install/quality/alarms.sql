@@ -34,6 +34,11 @@ BEGIN
             VALUES (s.stream_id, wanted.rule, wanted.column_name, wanted.list, wanted.factor, wanted.at_least,
                     wanted.at_most, wanted.within, wanted.null_share);
     END IF;
+    PERFORM risk_alert_internal._audit_setting(
+        format('alarm on %s of %s', COALESCE('rule ' || wanted.rule, 'column ' || wanted.column_name, 'list ' || wanted.list), s.name),
+        NULLIF(concat_ws(', ', 'a factor of ' || wanted.factor, 'at least ' || wanted.at_least, 'at most ' || wanted.at_most,
+                         'within ' || risk_alert_internal._interval_words(wanted.within),
+                         'empty in at most ' || 100 * wanted.null_share::numeric || '%'), ''));
     PERFORM risk_alert_internal._invalidate_rules(s.stream_id);
 END
 $$;

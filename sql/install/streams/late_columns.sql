@@ -21,6 +21,7 @@ BEGIN
             HINT = 'Name only outcomes, as in set_later => ''declined''.';
     END IF;
     PERFORM risk_alert_internal._store_options(o);
+    PERFORM risk_alert_internal._audit_setting('columns of ' || s.name || ' that are set later', array_to_string(o.set_later, ', '));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_set_later(risk_alert.stream, text) IS

@@ -38,7 +38,7 @@ ada|list|a|removed|x|
 ada|list|a|added|x, y|why
 ada|list|b|added|x, y|why
 ada|list|c|added|x, y|why
-ada|rules|payments|changed|large, in version 6|
+ada|rules|payments|changed|Version 6. Changes rule "large": points becomes 70 instead of 60.|
 ada|proposal|1|rejected|payments|no
 ann|proposal|1|proposed|payments|more
 ann|case|1|closed|reported|
