@@ -3,6 +3,9 @@
 -- route: read cases(state, search, before, max_rows)
 SELECT * FROM risk_alert.case_list(state => $1, search => $2, before => $3, max_rows => $4);
 
+-- route: read related_cases(search)
+SELECT c.case_id, c.title FROM unnest('{open,closed}'::text[]) state, risk_alert.case_list(state, $1, max_rows => 10) c;
+
 -- route: read case_details(case_id)
 SELECT risk_alert.case_details($1) AS details;
 

@@ -50,14 +50,19 @@ WHERE stream = $1 ORDER BY version DESC LIMIT 200;
 -- route: read version_diff(stream, from_version, to_version)
 SELECT * FROM risk_alert.rule_set_diff($1, $2, $3);
 
--- The dialog has shown all differences, so this route and the next may remove a limit or a sanctions check.
--- route: write restore_version(stream, version)
-SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.restore_rule_set(%L, %L, overwrite => true)',
-                                       $1::text, $2::bigint)) AS version;
+-- route: slow plan_restore(stream, version)
+SELECT p.*, s.version AS seen
+FROM risk_alert.streams s, risk_alert_internal._plan_rules(s.stream, NULL, current_setting('search_path'), $2::bigint) p
+WHERE s.stream = $1;
 
--- route: write propose_version(stream, version, note)
+-- The dialog has shown the differences from version "seen", so this route and the next may remove a limit or a sanctions check.
+-- route: write restore_version(stream, version, seen)
+SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.restore_rule_set(%L, %L, seen => %L)',
+                                       $1::text, $2::bigint, $3::bigint)) AS version;
+
+-- route: write propose_version(stream, version, note, seen)
 SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.propose_changes(%L, %L, %L)', $1::text,
-         format('SELECT risk_alert.restore_rule_set(%L, %L, overwrite => true)', $1::text, $2::bigint),
+         format('SELECT risk_alert.restore_rule_set(%L, %L, seen => %L)', $1::text, $2::bigint, $4::bigint),
          $3::text)) AS proposal_id;
 
 -- route: write publish_rules(stream)

@@ -154,7 +154,7 @@ await run({
     pay();
     await eventually(() => sql('SELECT count(*) FROM risk_alert.refused_events'), '1');
     sql("SELECT risk_alert.alter_rule('payments', 'listed', condition => 'hit.name IS NOT NULL')");
-    await ann.goto('/events?decision=refused');
+    await ann.goto('/events?fate=refused');
     await ann
       .getByRole('row', { name: /Refused.*listed/ })
       .locator('time')
@@ -170,7 +170,7 @@ await run({
     );
     pay();
     await ann.goto('/events?value=90');
-    await eventually(decisions, ['Approve', 'Refused']);
+    await eventually(decisions, ['Approve', 'Not stored']);
     await ann
       .getByRole('row', { name: /Approve/ })
       .locator('time')

@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "access/stratnum.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
@@ -28,6 +29,7 @@
 /* Pseudo strategy number for <>, which is in no btree operator family */
 #define NOT_EQUAL 6
 
+static Node *strip_name(Node *argument);
 static int	relation_of(const OpExpr *op);
 static int	commuted(int relation);
 static int	negated(int relation);
@@ -48,6 +50,14 @@ ra_nearest(RaRuleSet *rs, const RaNames *names, Node *expr, bool holds, RaNeares
 	int			decimals;
 
 	memset(result, 0, sizeof(RaNearest));
+	if (IsA(expr, FuncExpr) &&
+		strcmp(get_func_name(((FuncExpr *) expr)->funcid), "over_limit") == 0 &&
+		get_func_namespace(((FuncExpr *) expr)->funcid) == get_namespace_oid("risk_alert", false))
+	{
+		/* a limit compares its first two arguments, "used" and "maximum" */
+		result->actual = evaluate(rs, names, strip_name(linitial(((FuncExpr *) expr)->args)));
+		result->threshold = evaluate(rs, names, strip_name(lsecond(((FuncExpr *) expr)->args)));
+	}
 	if (relation == 0)
 		return;
 	value = linitial(((OpExpr *) expr)->args);
@@ -82,6 +92,12 @@ ra_nearest(RaRuleSet *rs, const RaNames *names, Node *expr, bool holds, RaNeares
 		result->nearest = psprintf("%s %s", symbols[relation], result->threshold);
 	else
 		result->nearest = result->threshold;
+}
+
+static Node *
+strip_name(Node *argument)
+{
+	return IsA(argument, NamedArgExpr) ? (Node *) ((NamedArgExpr *) argument)->arg : argument;
 }
 
 /* Return the btree strategy or NOT_EQUAL; 0 if this is no comparison of numbers or times */

@@ -37,6 +37,7 @@ export interface CaseDetails extends Case {
 
 export interface CaseRows {
   cases: Case;
+  related_cases: { case_id: Num; title: string };
   case_details: { details: CaseDetails };
   alert_cases: Case;
   open_cases_of: Pick<Case, 'case_id'>;

@@ -1,8 +1,9 @@
 // The rows of the routes about events.
 
+import type { PartyPayment } from './partyRows';
 import type { Alert, Hit, Json, Num, Part } from './rows';
 
-export interface FoundEvent {
+export interface FoundEvent extends Pick<PartyPayment, 'fate' | 'is_fraud' | 'verdict'> {
   source: 'stored' | 'refused' | 'unsearched';
   event_key: string | null;
   event_time: string | null;
@@ -19,7 +20,7 @@ export interface FoundEvent {
   cursor: string;
 }
 
-export interface Refusal extends Omit<FoundEvent, 'recorded_by' | 'cursor'> {
+export interface Refusal extends Omit<FoundEvent, 'recorded_by' | 'cursor' | 'fate' | 'is_fraud'> {
   refused_at: string;
   role: string | null;
   application_name: string | null;

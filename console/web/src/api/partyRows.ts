@@ -6,6 +6,13 @@ export type Fate = 'paid' | 'open' | 'draft' | 'void' | 'waiting' | 'refused' | 
 
 export type Party = Record<'kind' | 'value', string>;
 
+export interface GivenVerdict {
+  state: 'approved' | 'denied';
+  decided_by: string | null;
+  decided_at: string;
+  note: string | null;
+}
+
 export interface PartyPayment {
   stream: string;
   event_key: string | null;
@@ -14,6 +21,7 @@ export interface PartyPayment {
   currency: string | null;
   fate: Fate | null;
   is_fraud: boolean;
+  verdict: GivenVerdict | null;
   rules: string[] | null;
   reasons: Alert['reasons'];
   alert_id: Num | null;

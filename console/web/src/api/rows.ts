@@ -427,6 +427,7 @@ export interface Rows extends CaseRows, EventRows, PartyRows, ReviewRows, Sancti
   alarms: Alarm;
   versions: { version: Num; made_at: string; day: string; made_by: string; features: Num; rules: Num };
   version_diff: Difference;
+  plan_restore: { action: string; description: string; seen: Num };
   restore_version: { version: Num };
   propose_version: { proposal_id: Num };
   publish_rules: unknown;

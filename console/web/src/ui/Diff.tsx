@@ -6,7 +6,19 @@ import { tokenize } from '../lib/condition';
 import { Code, useReadable } from './Sql';
 import { Badge } from './values';
 
-const EXPRESSIONS = ['condition', 'former_condition', 'filter', 'label'];
+const EXPRESSIONS = [
+  'condition',
+  'former_condition',
+  'filter',
+  'label',
+  'match',
+  'maximum',
+  'amount',
+  'draft',
+  'paid',
+  'void',
+  'forced',
+];
 
 function Changed({ before, after }: { before: string | null; after: string | null }) {
   const words = (text: string | null) => tokenize(text ?? '').map((token) => token.text);
@@ -55,16 +67,28 @@ export function Diff({ stream, rows }: { stream: string; rows: Difference[] }) {
       <dl>
         {changes.map((change) => {
           const show = (text: string | null) =>
-            text && EXPRESSIONS.includes(change.attribute) ? readable(text) : text;
+            text && EXPRESSIONS.includes(change.kind === 'setting' ? change.name : change.attribute)
+              ? readable(text)
+              : text;
 
           // If only casts differ, the stored forms show it.
           const same = show(change.old) === show(change.new);
+          const changed = (
+            <Changed before={same ? change.old : show(change.old)} after={same ? change.new : show(change.new)} />
+          );
 
           return (
             <div key={change.attribute}>
-              <dt>{change.attribute}</dt>
+              <dt>{change.attribute.replaceAll('_', ' ')}</dt>
               <dd>
-                <Changed before={same ? change.old : show(change.old)} after={same ? change.new : show(change.new)} />
+                {/^(trigger|altered_)/.test(change.attribute) ? (
+                  <details className="folded">
+                    <summary>Changed by hand</summary>
+                    {changed}
+                  </details>
+                ) : (
+                  changed
+                )}
               </dd>
             </div>
           );

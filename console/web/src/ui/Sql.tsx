@@ -40,7 +40,12 @@ export function useReadable(stream: string): (condition: string) => string {
   return useMemo(() => {
     const integers = integerNames(words ?? []);
 
-    return (condition) => readable(condition, integers);
+    // readable() keeps the casts in a list of numbers, since its result must mean the same.  This one is only shown.
+    return (condition) =>
+      readable(condition, integers).replace(
+        /= ANY \(ARRAY\[((?:\([\d.]+\)::[a-z ]+(?:, )?)+)\]\)/g,
+        (_, list: string) => `IN (${list.replace(/[()]|::[a-z ]+/g, '')})`,
+      );
   }, [words]);
 }
 

@@ -13,12 +13,50 @@ export function Callout({ tone, children }: { tone: 'error' | 'warning' | 'info'
   );
 }
 
+/** Some hints suggest a function for which the console has buttons or a page. */
+const HINTS = [
+  ['risk_alert.deny_event(', 'Decide it at the top of the queue.'],
+  ['risk_alert.unblock_party(', 'Deny it, or unblock the party on its page.'],
+  ['approve_action()', 'A colleague finds it under Rules, Approvals.'],
+  ['risk_alert.clear_hits(', 'Clear them in the alert, under Hits.'],
+  ['risk_alert.withdraw_clearance(clearance_id', 'Withdraw the clearances in the alert, under Hits.'],
+  ['risk_alert.override_limit(', 'Raise the limit on the customer’s page.'],
+  ['risk_alert.claim_review(', 'Open the payment again, and look at it.'],
+  ['risk_alert.rule_set_diff(', 'Look at the latest changes under Rules, Versions, and try again.'],
+  ['risk_alert.grant_list(', 'Ask an administrator to grant you the list.'],
+  ['risk_alert.create_list(', 'Create the list under Rules, Lists.'],
+  ['risk_alert.add_screen(', 'Add a screen under Rules, Settings.'],
+  ['risk_alert.publish_cluster(', 'Publish the rules under Rules.'],
+  ['risk_alert.check_setup()', 'The page System says what is wrong.'],
+] as const;
+
+const STATEMENT = /\b(SELECT|INSERT INTO|DELETE FROM|(CREATE|ALTER|DROP|SET|REVOKE|GRANT) [A-Z]+|GRANT \w+ TO)\b/;
+const MENTIONS_SQL = /risk_alert\.\w|\w\(\)|\w => /;
+
+/** Hints are written for psql.  Their SQL is folded away, except for indexes and grants, which only an owner can make. */
+export function Hint({ text }: { text: string }) {
+  const words = HINTS.find(([sql]) => text.includes(sql))?.[1];
+  const sentences = text.split(/(?<=\.) +(?=[A-Z])/);
+  const first = sentences.findIndex((sentence) => STATEMENT.test(sentence) || MENTIONS_SQL.test(sentence));
+
+  if (first < 0 || /\b(CREATE (UNIQUE )?INDEX|GRANT) /.test(text)) return <p className="more">{words ?? text}</p>;
+  return (
+    <>
+      {(words ?? first > 0) && <p className="more">{words ?? sentences.slice(0, first).join(' ')}</p>}
+      <details className="folded">
+        <summary>What to do in SQL</summary>
+        <code>{sentences.slice(first).join(' ')}</code>
+      </details>
+    </>
+  );
+}
+
 export function NoticeText({ notice }: { notice: Notice }) {
   return (
     <>
       <p>{notice.message}</p>
       {notice.detail && <p className="more">{notice.detail}</p>}
-      {notice.hint && <p className="more">{notice.hint}</p>}
+      {notice.hint && <Hint text={notice.hint} />}
     </>
   );
 }
@@ -54,7 +92,7 @@ export function Failure({ error, retry }: { error: unknown; retry?: () => unknow
   const report = error instanceof ApiError ? error.report : { message: String(error), sqlstate: null };
 
   if (report.sqlstate === '42501' && retry) {
-    return <Denied reason={[`${report.message}.`, report.detail, report.hint].filter(Boolean).join(' ')} />;
+    return <Denied reason={`${report.message}. ${report.detail ?? ''}`} hint={report.hint} />;
   }
   return (
     <Callout tone="error">
@@ -68,11 +106,14 @@ export function Failure({ error, retry }: { error: unknown; retry?: () => unknow
   );
 }
 
-export function Denied({ reason }: { reason: string }) {
+export function Denied({ reason, hint }: { reason: string; hint?: string | null }) {
   return (
     <div className="denied">
       <Icon name="lock" />
-      <p>{reason}</p>
+      <div>
+        <p>{reason}</p>
+        {hint && <Hint text={hint} />}
+      </div>
     </div>
   );
 }

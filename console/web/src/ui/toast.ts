@@ -29,30 +29,16 @@ export function toast(message: Toast): void {
 }
 
 export function toastError(error: unknown): void {
-  if (error instanceof ApiError) toast({ ...withConsoleHint(error.report), failed: true, sql: error.sql });
+  if (error instanceof ApiError) toast({ ...error.report, failed: true, sql: error.sql });
   else toast({ message: String(error), failed: true });
 }
-
-/** Some hints suggest a function for which the console has buttons. */
-const HINTS = [
-  ['risk_alert.deny_event(', 'Decide it at the top of the queue.'],
-  ['risk_alert.unblock_party(', 'Deny it, or unblock the party on its page.'],
-  ['approve_action()', 'A colleague finds it under Rules, Approvals.'],
-  ['risk_alert.clear_hits(', 'Clear them in the alert, under Hits.'],
-  ['risk_alert.withdraw_clearance(clearance_id', 'Withdraw the clearances in the alert, under Hits.'],
-] as const;
-
-const withConsoleHint = (notice: Notice): Notice => ({
-  ...notice,
-  hint: HINTS.find(([sql]) => notice.hint?.includes(sql))?.[1] ?? notice.hint,
-});
 
 /** Calls a route that changes something, and records its statement. */
 export async function write<R extends Route>(route: R, params: Params): Promise<Result<Rows[R]>> {
   const result = await call(route, params);
 
   actionLog.set([...actionLog.get().slice(-49), result.sql]);
-  return { ...result, notices: result.notices.map(withConsoleHint) };
+  return result;
 }
 
 /** Performs an action, reports it with its warnings, and reads the affected routes again.  Errors are thrown. */

@@ -9,7 +9,9 @@ import { Icon } from '../../ui/Icon';
 import { Panel, Rows } from '../../ui/Panel';
 import { Condition } from '../../ui/Sql';
 import { Badge } from '../../ui/values';
+import { valueText } from '../events/values';
 import { useDescriptions } from '../rules/descriptions';
+import { findsText } from '../sanctions/Checks';
 import { tuneUrl } from './Actions';
 import { hasRefusal, shownEvent } from './subjects';
 
@@ -66,7 +68,7 @@ function Reading({ part }: { part: Part }) {
     <>
       {part.actual !== null && (
         <p>
-          <strong title={part.actual}>{shorten(part.actual)}</strong>
+          <strong title={part.actual}>{valueText(part.actual)}</strong>
           {part.nearest !== null && (
             <span className="muted" title={part.nearest}>
               ; {!part.holds ? 'would hold at' : part.decides ? 'would have passed at' : 'would not hold at'}{' '}
@@ -76,9 +78,7 @@ function Reading({ part }: { part: Part }) {
         </p>
       )}
       {values.length > 0 && (
-        <p className="muted small">
-          {values.map(([name, value]) => `${name} ${shorten(jsonText(value))}`).join(' · ')}
-        </p>
+        <p className="muted small">{values.map(([name, value]) => `${name} ${valueText(value)}`).join(' · ')}</p>
       )}
     </>
   );
@@ -97,12 +97,28 @@ export function useIsBuiltIn(stream: string | undefined) {
 
   return (name: string) =>
     ['blocked_party', 'trusted_party'].includes(name) ||
-    (rules ?? []).some(({ rule, kind }) => rule === name && kind === 'limit');
+    (rules ?? []).some(({ rule, kind }) => kind === 'limit' && [rule, `${rule}:warning`].includes(name));
+}
+
+/** Returns a function that says in words what a rule checks, if the extension has written its condition. */
+export function useGeneratedText(stream: string) {
+  const checks = useRoute('sanctions_checks');
+  const check = checks.data?.rows.find((row) => row.stream === stream);
+
+  return (name: string, condition: string) => {
+    const rule = check?.rules.find((other) => other.rule === name);
+
+    if (condition.startsWith('risk_alert.over_limit(')) return 'The payment would exceed the maximum of this limit.';
+    if (condition.startsWith('risk_alert.near_limit(')) return 'The payment comes near the maximum of the limit.';
+    if (name === 'blocked_party') return 'A party of the payment is blocked.';
+    if (name === 'trusted_party') return 'A party of the payment is trusted.';
+    return check && rule && findsText(check, rule);
+  };
 }
 
 /** Shows the parts of one rule's condition.  A condition without AND or OR is its own only part. */
 export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
-  const isBuiltIn = useIsBuiltIn(stream);
+  const generatedText = useGeneratedText(stream);
   const all = parts.filter(
     ({ part }) => parts.length === 1 || (part !== '' && !parts.some((other) => other.part?.startsWith(`${part}.`))),
   );
@@ -111,8 +127,22 @@ export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
 
   // The list reads as "all of these", so any other structure is shown too.
   const isNested = parts.length > 1 && /\b(OR|NOT)\b/.test(whole?.condition.replaceAll('IS NOT NULL', '') ?? '');
+  const words = whole && generatedText(whole.rule, whole.condition);
 
-  if (whole && !whole.error && isBuiltIn(whole.rule)) return null;
+  if (words) {
+    return (
+      <>
+        <p className="muted">
+          {whole.actual !== null && whole.threshold !== null
+            ? `Used with this payment: ${shorten(whole.actual)}. Usual maximum: ${shorten(whole.threshold)}.`
+            : whole.holds === false
+              ? 'It does not apply.'
+              : words}
+        </p>
+        {whole.error && <p className="late">{whole.error}</p>}
+      </>
+    );
+  }
   return (
     <>
       {isNested && whole && (

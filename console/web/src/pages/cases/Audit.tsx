@@ -23,8 +23,13 @@ const KINDS: Record<string, { label: string; noun: string; to?: (object: string)
   party: { label: 'Parties and payments', noun: '' },
   case: { label: 'Cases', noun: 'Case', to: caseUrl },
   list: { label: 'Lists', noun: 'List', to: (list) => url('/lists', { list }) },
-  rules: { label: 'Rules and limits', noun: 'Rules of', to: (stream) => url('/rules', { stream, tab: 'versions' }) },
+  rules: {
+    label: 'Rules, limits and streams',
+    noun: 'Rules of',
+    to: (stream) => url('/rules', { stream, tab: 'versions' }),
+  },
   screen: { label: 'Screens', noun: 'Screen of', to: (stream) => url('/rules', { stream, tab: 'settings' }) },
+  setting: { label: 'Other settings', noun: '' },
   clearance: { label: 'Clearances', noun: 'Clearance', to: () => '/sanctions?tab=clearances' },
   sanctions: { label: 'Sanctions lists', noun: 'Sanctions list', to: () => '/sanctions' },
   proposal: { label: 'Proposals', noun: 'Proposal', to: (id) => `/approvals/${id}` },
@@ -35,7 +40,7 @@ const KINDS: Record<string, { label: string; noun: string; to?: (object: string)
 function Subject({ line: { kind, object, node } }: { line: Line }) {
   const isLinkable = useIsLinkable();
   const { noun = kind, to } = KINDS[kind] ?? {};
-  const text = `${noun} ${object}`.trim();
+  const text = kind === 'setting' ? capitalise(object) : `${noun} ${object}`.trim();
 
   return to && isLinkable(kind === 'alert' || kind === 'case' ? object : '', node) ? (
     <Link to={to(object)}>{text}</Link>
@@ -46,6 +51,7 @@ function Subject({ line: { kind, object, node } }: { line: Line }) {
 
 function describe({ kind, action, detail }: Line, names: Record<string, string>): string {
   if (!detail) return capitalise(action);
+  if (kind === 'rules') return detail;
   if (kind === 'alert' && (action === 'approved' || action === 'denied'))
     return `${capitalise(action)} ${detail.replace(/^event/, 'payment')}`;
   if (action === 'resolved' || action === 'closed')
@@ -68,7 +74,7 @@ export function AuditPage() {
   return (
     <Page
       title="Audit log"
-      about={`Who did what to alerts, payments, parties, cases, screens, lists${admin ? ', rules and API keys' : ' and rules'}.`}
+      about={`Who did what to alerts, payments, parties, cases, settings, lists${admin ? ', rules and API keys' : ' and rules'}.`}
       tools={
         <>
           <Search label="Exact name of a role" value={role ?? ''} onChange={filter('role')} />

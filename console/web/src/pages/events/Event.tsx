@@ -5,7 +5,6 @@ import type { FoundEvent, Refusal } from '../../api/eventRows';
 import { type Query, useRoute } from '../../api/queries';
 import type { Stream } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
-import { jsonText, shorten } from '../../lib/format';
 import { alertUrl, Link, url, useParams } from '../../lib/router';
 import { Button } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
@@ -15,12 +14,12 @@ import { Panel, Rows } from '../../ui/Panel';
 import { Condition } from '../../ui/Sql';
 import { Badge, Time } from '../../ui/values';
 import { Hits } from '../alert/Hits';
-import { Parts, useIsBuiltIn } from '../alert/Why';
+import { Parts, useGeneratedText, useIsBuiltIn } from '../alert/Why';
 import { AddToCase } from '../cases/OfAlert';
 import { describeAction } from '../party/actions';
 import { PassOnce, ReportFraud } from '../party/dialogs';
 import { NoScreen } from '../setup/refusals';
-import { Decision, FateBadge, Values } from './values';
+import { Decision, FateBadge, Values, valueText, Verdict } from './values';
 
 const ORIGINS = {
   screen: 'The screen wrote this decision into the row.',
@@ -45,7 +44,7 @@ function Reasons({
 }) {
   const version = event.rule_set_version;
   const rules = useRoute('rules_of_version', version ? { stream, version } : null);
-  const isBuiltIn = useIsBuiltIn(stream);
+  const generatedText = useGeneratedText(stream);
   const ruleOf = (name: string) => rules.data?.rows.find((other) => other.name === name);
   const isByPoints =
     !rules.isLoading && !event.rules?.some((name) => name === 'blocked_party' || ruleOf(name)?.decision);
@@ -59,13 +58,15 @@ function Reasons({
           <Decision of={event} /> {isByPoints && event.score !== null && <strong>Score {event.score}</strong>}
           {thresholds && ` (review from ${thresholds.review_at}, deny from ${thresholds.deny_at})`}
         </p>
+        <Verdict of={event} />
         <p className="muted">{children}</p>
         {event.error && <Callout tone="warning">{event.error}</Callout>}
       </div>
       {event.rules?.map((name) => {
         const reason = event.reasons?.find((other) => other.rule === name);
         const rule = reason && ruleOf(name);
-        const condition = rule && !isBuiltIn(name) && rule.condition;
+        const words = generatedText(name, rule?.condition ?? '');
+        const condition = !words && rule?.condition;
         const read = values.filter(([key]) => condition && namesIn(condition).includes(key));
 
         return (
@@ -82,11 +83,12 @@ function Reasons({
               </span>
             </h3>
             {reason?.text !== name && <p>{reason?.text}</p>}
+            {words && <p className="muted">{words}</p>}
             {condition && <Condition stream={stream} text={condition} />}
             {read.length > 0 && (
-              <p className="muted">{read.map(([key, value]) => `${key} was ${shorten(jsonText(value))}`).join(', ')}</p>
+              <p className="muted">{read.map(([key, value]) => `${key} was ${valueText(value)}`).join(', ')}</p>
             )}
-            {rule?.former_condition && (
+            {condition && rule?.former_condition && (
               <p className="muted">
                 Outside its rollout: <Condition stream={stream} text={rule.former_condition} />
               </p>
@@ -164,7 +166,7 @@ function Refused({ stream, id }: { stream: Stream; id: string }) {
             {event.hits && <Hits alert={{ refused_id: id }} hits={event.hits} source={query} />}
             <div className="columns">
               <Reasons stream={stream.stream} event={event} source={query}>
-                The screen refused it on <Time at={event.refused_at} seconds />, so it is not in the table.
+                The screen stopped it on <Time at={event.refused_at} seconds />, so it is not in the table.
                 {event.role &&
                   ` It came from role ${event.role}${event.application_name ? ` (${event.application_name})` : ''}.`}{' '}
                 {event.alert_id && <Link to={alertUrl(event.alert_id)}>Alert {event.alert_id}</Link>}
@@ -230,7 +232,7 @@ function Stored({ stream, eventKey }: { stream: Stream; eventKey: string }) {
               <div className="stack">
                 {event.decision === 'deny' && event.recorded_by === 'alert' && <NoScreen stream={stream} />}
                 <Reasons stream={stream.stream} event={event} source={query}>
-                  {ORIGINS[event.recorded_by ?? 'none']}{' '}
+                  {!event.verdict && ORIGINS[event.recorded_by ?? 'none']}{' '}
                   {event.alert_id && <Link to={alertUrl(event.alert_id)}>Alert {event.alert_id}</Link>}
                 </Reasons>
                 <PresentRules stream={stream.stream} eventKey={eventKey} />
@@ -255,7 +257,7 @@ export function EventPage() {
     <WithStream title="Payment">
       {(stream) => (
         <Page
-          title={refused ? 'Refused payment' : `Payment ${key}`}
+          title={refused ? 'Attempted payment' : `Payment ${key}`}
           about={<Link to={url('/events', { stream: stream.stream })}>Stream {stream.stream}</Link>}
         >
           {refused ? <Refused stream={stream} id={refused} /> : <Stored key={key} stream={stream} eventKey={key} />}

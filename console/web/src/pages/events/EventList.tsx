@@ -16,12 +16,13 @@ import { Empty, Failure, Loading, Notices } from '../../ui/messages';
 import { Panel } from '../../ui/Panel';
 import { type Column, Table } from '../../ui/Table';
 import { EventTime } from '../../ui/values';
-import { Decision, eventUrl, reasonsText, Value } from './values';
+import { Decision, eventUrl, FateBadge, reasonsText, Value, Verdict } from './values';
 
 const EXPORTED = [
   'event_time',
   'event_key',
   'source',
+  'fate',
   'decision',
   'recorded_by',
   'score',
@@ -59,9 +60,19 @@ function columnsOf(stream: Stream, searched: string | undefined): Column<FoundEv
       ),
     },
     { title: 'Event', minor: true, cell: (row) => <span className="value">{row.event_key ?? NONE}</span> },
-    { title: 'Decision', cell: (row) => <Decision of={row} /> },
+    { title: 'Decision', minor: true, cell: (row) => <Decision of={row} /> },
     { title: 'Score', kind: 'number', minor: true, cell: (row) => row.score ?? NONE },
-    { title: 'Why', kind: 'wide', cell: (row) => [reasonsText(row), row.error].filter(Boolean).join('; ') },
+    { title: 'Fate', cell: (row) => <FateBadge of={row} /> },
+    {
+      title: 'Why',
+      kind: 'wide',
+      cell: (row) => (
+        <>
+          {[reasonsText(row), row.error].filter(Boolean).join('; ')}
+          <Verdict of={row} />
+        </>
+      ),
+    },
     ...[...entities.slice(0, searched ? 1 : 3), ...(stream.amount ? [stream.amount] : [])].map(
       (name): Column<FoundEvent> => ({
         title: name,
@@ -88,19 +99,20 @@ interface Props {
 export function EventList({ title, stream, filters, pageSize, optional, brief }: Props) {
   const { cluster } = useViewer();
   const params = { ...filters, stream: stream.stream };
+  const scanned = filters.fate ? 5 * pageSize : pageSize;
+  const matches = (row: FoundEvent) => !isUnsearched(row) && (!filters.fate || row.fate === filters.fate);
   const [wanted, setWanted] = useState(0);
   const query = useInfiniteQuery({
     queryKey: ['find_events', params, pageSize],
-    queryFn: ({ pageParam, signal }) =>
-      call('find_events', { ...params, after: pageParam, max_rows: pageSize }, signal),
+    queryFn: ({ pageParam, signal }) => call('find_events', { ...params, after: pageParam, max_rows: scanned }, signal),
     initialPageParam: null as string | null,
-    getNextPageParam: ({ rows }) => nextCursor(rows, pageSize),
+    getNextPageParam: ({ rows }) => nextCursor(rows, scanned),
     refetchOnWindowFocus: false,
     gcTime: 0,
   });
   const { fetchNextPage, hasNextPage, isFetching, error } = query;
   const pages = query.data?.pages ?? [];
-  const rows = pages.flatMap((page) => page.rows).filter((row) => !isUnsearched(row));
+  const rows = pages.flatMap((page) => page.rows).filter(matches);
   const last = pages.at(-1)?.rows.at(-1);
   const searching = rows.length < wanted && hasNextPage && !error;
 
@@ -124,7 +136,7 @@ export function EventList({ title, stream, filters, pageSize, optional, brief }:
           exportAll={async () =>
             exportAll(
               `events ${stream.stream}${cluster ? ' of one node' : ''}`,
-              await readAll('find_events', params),
+              await readAll('find_events', params).then((all) => ({ ...all, rows: all.rows.filter(matches) })),
               csvLines,
             )
           }
@@ -137,7 +149,7 @@ export function EventList({ title, stream, filters, pageSize, optional, brief }:
             Searched back to <EventTime at={last.event_time} stream={stream} />
           </span>
           <Button onPress={() => setWanted(searching ? 0 : rows.length + pageSize)}>
-            {searching ? 'Stop' : isUnsearched(last) ? 'Search further' : 'Show more'}
+            {searching ? 'Stop' : matches(last) ? 'Show more' : 'Search further'}
           </Button>
         </footer>
       )}

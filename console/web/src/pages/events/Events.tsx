@@ -7,11 +7,11 @@ import { Button, Field, Select } from '../../ui/controls';
 import { TextFilter, TimeFilter } from '../../ui/filters';
 import { Page, StreamSelect, WithStream } from '../../ui/Page';
 import { EventList } from './EventList';
+import { FATES } from './values';
 
 const DECISIONS = [
   ['', 'Any'],
-  ['refused', 'Refused'],
-  ['deny', 'Deny or refused'],
+  ['deny', 'Deny, or not stored'],
   ['review', 'Review'],
   ['challenge', 'Challenge'],
   ['approve', 'Approve'],
@@ -25,18 +25,19 @@ function Events({ stream }: { stream: Stream }) {
     column = stream.entity?.[0] ?? stream.entity_columns[0],
     value,
     key,
+    fate,
     decision,
     rule,
     since,
     until,
   } = useParams();
   const rules = useRoute('rules', { stream: stream.stream }).data?.rows.map((row) => row.rule) ?? [];
-  const filters = { entity_column: value && column, value, event_key: key, decision, rule, since, until };
+  const filters = { entity_column: value && column, value, event_key: key, fate, decision, rule, since, until };
 
   return (
     <Page
       title="Payments"
-      about="The stored and refused events of a stream, with their decisions. Click a time to see why."
+      about="The stored and refused events of a stream, and what became of them. Click a time to see why."
       tools={
         <>
           <StreamSelect value={stream.stream} />
@@ -58,6 +59,13 @@ function Events({ stream }: { stream: Stream }) {
           </>
         )}
         {key && <TextFilter label="Event key" name="key" />}
+        <Field label="Fate">
+          <Select
+            value={fate ?? ''}
+            options={[['', 'Any'], ...Object.entries(FATES).map(([key, [name]]) => [key, name] as const)]}
+            onChange={(name) => setParams({ fate: name })}
+          />
+        </Field>
         <Field label="Decision">
           <Select value={decision ?? ''} options={DECISIONS} onChange={(name) => setParams({ decision: name })} />
         </Field>

@@ -3,7 +3,7 @@
 import type { FoundEvent } from '../../api/eventRows';
 import type { Fate, PartyPayment } from '../../api/partyRows';
 import type { Json, Stream } from '../../api/rows';
-import { amountText, capitalise, jsonText, NONE, shorten } from '../../lib/format';
+import { amountText, capitalise, dateText, jsonText, NONE, shorten, timeText } from '../../lib/format';
 import { entityUrl, Link, url } from '../../lib/router';
 import { Badge, type Tone } from '../../ui/values';
 
@@ -33,8 +33,31 @@ export function FateBadge({ of: { fate, is_fraud } }: { of: Pick<PartyPayment, '
 export const reasonsText = ({ rules, reasons }: Pick<FoundEvent, 'rules' | 'reasons'>) =>
   (rules ?? []).map((rule) => reasons?.find((reason) => reason.rule === rule)?.text ?? rule).join('; ');
 
+/** Who has decided a payment that waited, and why */
+export function Verdict({ of: { verdict } }: { of: Pick<PartyPayment, 'verdict'> }) {
+  return (
+    verdict && (
+      <p className="muted" title={timeText(verdict.decided_at)}>
+        {capitalise(verdict.state)} {verdict.decided_by ? `by ${verdict.decided_by}` : 'at the deadline'}
+        {verdict.decided_by && verdict.note && `: “${verdict.note}”`}
+      </p>
+    )
+  );
+}
+
+/** Formats a value of unknown type.  A time without a zone is left as on the clock, unless it is known to be in UTC. */
+export function valueText(value: Json | undefined, isUtc = false): string {
+  const text = jsonText(value);
+  const [, day, time, zone] = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d+)?(Z|[-+][\d:]+)?$/.exec(text) ?? [];
+
+  if (!day) return shorten(text);
+  return zone || isUtc
+    ? timeText(`${day}T${time}${zone?.length === 3 ? `${zone}:00` : (zone ?? 'Z')}`, true)
+    : `${dateText(day)}, ${time}`;
+}
+
 export function Decision({ of }: { of: Partial<FoundEvent> }) {
-  if (of.source === 'refused') return <Badge tone="bad">Refused</Badge>;
+  if (of.source === 'refused') return <span className="muted">Not stored</span>;
   if (!of.decision) return <span className="muted">None visible</span>;
   return (
     <>
@@ -76,7 +99,7 @@ export function Values({ of, stream }: { of: Record<string, Json> | null; stream
               {stream?.entity_columns.includes(name) ? (
                 <Value {...{ stream, name, value }} />
               ) : (
-                shorten(jsonText(value))
+                valueText(value, name === stream?.event_time)
               )}
             </dd>
           </div>

@@ -10,7 +10,7 @@ import { Button } from '../../ui/controls';
 import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { EventTime } from '../../ui/values';
-import { eventUrl, FateBadge, reasonsText, Value } from '../events/values';
+import { eventUrl, FateBadge, reasonsText, Value, Verdict } from '../events/values';
 import { kindOf } from './kinds';
 
 const PAGE = 10;
@@ -67,12 +67,16 @@ export function Payments({ party }: { party: Party }) {
                 {
                   title: 'Why',
                   kind: 'wide',
-                  cell: (row) =>
-                    row.alert_id ? (
-                      <Link to={alertUrl(row.alert_id)}>{reasonsText(row) || `Alert ${row.alert_id}`}</Link>
-                    ) : (
-                      reasonsText(row)
-                    ),
+                  cell: (row) => (
+                    <>
+                      {row.alert_id ? (
+                        <Link to={alertUrl(row.alert_id)}>{reasonsText(row) || `Alert ${row.alert_id}`}</Link>
+                      ) : (
+                        reasonsText(row)
+                      )}
+                      <Verdict of={row} />
+                    </>
+                  ),
                 },
               ]}
             />

@@ -14,6 +14,7 @@ import { Code, Condition } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
 import { perform, toastError } from '../../ui/toast';
 import { Badge, Status, Time } from '../../ui/values';
+import { useGeneratedText } from '../alert/Why';
 import { ActivateButton } from '../setup/Activate';
 import { DropRulesButton } from '../setup/DropRules';
 import { ChangeOrDrop, EditButton } from '../setup/Edit';
@@ -27,7 +28,7 @@ import { Versions } from './Versions';
 
 const TABS = ['rules', 'features', 'versions', 'packs', 'settings'];
 
-const isLimit = (rule: Rule) => rule.kind === 'limit';
+const isLimit = (rule: Rule) => rule.kind === 'limit' || rule.condition.startsWith('risk_alert.near_limit(');
 
 function Sparkline({ values }: { values: number[] }) {
   const top = Math.max(1, ...values);
@@ -86,6 +87,7 @@ function RuleList({ stream }: { stream: Stream }) {
   const alarms = useRoute('alarms', { stream: stream.stream });
   const overlap = useSlowRoute('rule_overlap', params);
   const describe = useDescriptions();
+  const generatedText = useGeneratedText(stream.stream);
   const chosen = useParams().rule ?? rules.data?.rows[0]?.rule;
   const qualityOf = ({ rule }: Rule) => quality.data?.rows.find((row) => row.rule === rule);
   const fired = new Map(firings.data?.rows.map((row) => [`${row.day} ${row.rule}`, Number(row.fired)]));
@@ -119,7 +121,9 @@ function RuleList({ stream }: { stream: Stream }) {
         note="precision is by the analysts' outcomes"
         tools={
           <>
-            {rules.data?.rows.some((rule) => rule.status === 'shadow') && <ActivateButton stream={stream} />}
+            {rules.data?.rows.some((rule) => rule.status === 'shadow' && !isLimit(rule)) && (
+              <ActivateButton stream={stream} />
+            )}
             {rules.data?.rows[0] && <DropRulesButton stream={stream.stream} />}
           </>
         }
@@ -139,8 +143,8 @@ function RuleList({ stream }: { stream: Stream }) {
                     <div className="rule">
                       <RuleName stream={stream.stream} rule={rule} />
                       {describe(rule) && <p>{describe(rule)}</p>}
-                      {isLimit(rule) ? (
-                        <p className="muted">The rule of this limit</p>
+                      {generatedText(rule.rule, rule.condition) ? (
+                        <p className="muted">{generatedText(rule.rule, rule.condition)}</p>
                       ) : (
                         <Condition stream={stream.stream} text={rule.condition} />
                       )}

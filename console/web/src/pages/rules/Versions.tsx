@@ -1,27 +1,37 @@
-import { RULE_ROUTES, useRoute } from '../../api/queries';
+import { RULE_ROUTES, useRoute, useSlowRoute } from '../../api/queries';
 import type { Stream } from '../../api/rows';
 import { cannotPropose, useViewer } from '../../api/viewer';
 import { changedUrl, Link, navigate, useParams } from '../../lib/router';
 import { Button, Field } from '../../ui/controls';
-import { FormDialog, openDialog } from '../../ui/Dialog';
+import { FormDialog, openDialog, STAY_OPEN } from '../../ui/Dialog';
 import { Diff } from '../../ui/Diff';
-import { Empty } from '../../ui/messages';
-import { Panel, Rows } from '../../ui/Panel';
+import { Callout, Empty, Hint } from '../../ui/messages';
+import { Panel, Rows, SlowRows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { perform } from '../../ui/toast';
 import { Badge, Time } from '../../ui/values';
 
-/** Shows what restoring a version would change.  It is applied if the viewer may do so, and proposed otherwise. */
+/**
+ * Shows what restoring a version would change.  It is applied if the viewer may do so, and proposed otherwise.  The
+ * database refuses both if they would undo a change that was made after the version shown.
+ */
 function Restore({ stream, version }: { stream: Stream; version: string }) {
   const { admin, approval } = useViewer();
   const direct = admin && !approval;
-  const params = { stream: stream.stream, version };
-  const diff = useRoute('version_diff', { stream: stream.stream, from_version: stream.version, to_version: version });
+  const plan = useSlowRoute('plan_restore', direct ? { stream: stream.stream, version } : null);
+  const seen = plan.query.data?.rows[0]?.seen ?? stream.version;
+  const params = { stream: stream.stream, version, seen };
+  const diff = useRoute('version_diff', { stream: stream.stream, from_version: seen, to_version: version });
 
   async function submit(field: (name: string) => string | null) {
     if (direct) {
-      await perform('restore_version', params, RULE_ROUTES, (row) => `Restored as version ${row?.version}.`);
-      return;
+      if (plan.query.isFetching) return STAY_OPEN;
+      return perform('restore_version', params, RULE_ROUTES, (row) => `Restored as version ${row?.version}.`).catch(
+        (error: unknown) => {
+          plan.run();
+          throw error;
+        },
+      );
     }
 
     const made = await perform(
@@ -31,7 +41,7 @@ function Restore({ stream, version }: { stream: Stream; version: string }) {
       (row) => `Proposal ${row?.proposal_id} waits for approval.`,
     );
 
-    navigate(`/approvals/${made?.proposal_id}`);
+    return navigate(`/approvals/${made?.proposal_id}`);
   }
 
   return (
@@ -41,11 +51,29 @@ function Restore({ stream, version }: { stream: Stream; version: string }) {
           <input name="note" required defaultValue={`Go back to version ${version}`} />
         </Field>
       )}
-      <div className="panel">
+      {direct && (
+        <SlowRows of={plan}>
+          {(rows) => (
+            <div className="stack">
+              {rows.map(({ action, description }) =>
+                action === 'fail' || action === 'need' ? (
+                  <Callout key={description} tone="warning">
+                    <Hint text={description} />
+                  </Callout>
+                ) : (
+                  <p key={description}>{description}</p>
+                ),
+              )}
+            </div>
+          )}
+        </SlowRows>
+      )}
+      <details className="panel" open={!direct}>
+        <summary>Differences in full</summary>
         <Rows of={diff} empty="It equals the present version.">
           {(rows) => <Diff stream={stream.stream} rows={rows} />}
         </Rows>
-      </div>
+      </details>
     </FormDialog>
   );
 }

@@ -51,7 +51,7 @@ const isGraded = (rule: CheckRule) => rule.kind === 'certain hit';
 const captured = (text: string, pattern: RegExp) => [...new Set([...text.matchAll(pattern)].map(([, part]) => part))];
 
 /** Returns nothing for a rule that somebody has written by hand. */
-function findsText(check: SanctionsCheck, rule: CheckRule): string | undefined {
+export function findsText(check: SanctionsCheck, rule: CheckRule): string | undefined {
   if (isMainRule(check, rule))
     return isGraded(rule) ? 'A certain hit: a whole and distinctive listed name' : 'Any similar name';
 
