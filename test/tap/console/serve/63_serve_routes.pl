@@ -80,8 +80,8 @@ my %special = (
 	watch => { table_name => 'visits', event_time => 'at', entity => undef },
 	withdraw_clearances => { clearances => [ { name => 'Ann' } ] });
 
-# Routes that fail for all roles here, because they need more than one server and its data
-my %refused = (publish_rules => '55000', tune_rules => '55000',
+# Routes that fail for all roles here, because they need more than one server and its data, or would undo unseen changes
+my %refused = ((map { $_ => '55000' } qw(propose_version publish_rules restore_version tune_rules)),
 	map { $_ => '42704' } qw(accept_cause approve_action clear_hits pass_once reject_action retry_deliveries));
 
 my $node = console_node('main');
