@@ -43,7 +43,7 @@ sub upgrade_from
 		'SELECT * FROM risk_alert.list_entries ORDER BY list, value',
 		"SELECT * FROM risk_alert.rule_set_history $of_0_1 ORDER BY stream, version",
 		'SELECT * FROM risk_alert.alerts ORDER BY alert_id',
-		'SELECT * FROM risk_alert.alert_events ORDER BY event_key',
+		'SELECT * FROM risk_alert.alert_events ORDER BY event_key, alert_id',
 		'SELECT * FROM risk_alert.alert_history',
 		'SELECT stream_id, processed, scored, alerts, folded FROM risk_alert.stream_stat ORDER BY stream_id',
 		'SELECT * FROM risk_alert.fence',
