@@ -141,7 +141,7 @@ await run({
     await ada.getByRole('link', { name: 'Fit the rules' }).click();
     await ada.getByLabel('How many alerts a day can you work on?').fill('20');
     await button(ada, 'Fit the rules').click();
-    await ada.getByText(/The fitted rules fire for .* instead of 1,000/).waitFor();
+    await ada.getByText(/the fitted rules raise up to (1\d\.\d\d|20\.00) alerts a day, instead of/).waitFor();
     await checkBothLooks(ada);
     await button(ada, 'Apply').click();
     await submitDialog(ada, 'Apply');

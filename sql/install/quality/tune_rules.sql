@@ -1,7 +1,7 @@
 -- tune_rules(): fits the thresholds of a stream's rules to its history and to a budget of alerts.
 --
--- 1. Take the rules apart (thresholds.sql), and have training_data() compute their values for the earlier period.
--- 2. Fit the thresholds to a sample of that (src/backtest/api/tune.c).
+-- 1. Take the rules apart (thresholds.sql), and have training_data() compute their values.
+-- 2. Fit the thresholds to a sample of that (src/backtest/api/tune.c), with the labels of only the earlier period.
 -- 3. Backtest the old and the new conditions on the later period.
 --
 -- All of it runs with the caller's privileges.
@@ -12,7 +12,7 @@ CREATE TYPE risk_alert_internal._tuned_rule AS (
 COMMENT ON TYPE risk_alert_internal._tuned_rule IS 'internal: a row of tune_rules()';
 
 CREATE FUNCTION risk_alert_internal._fit_rules(query text, counts int[], is_strict bool[], originals float8[], share float8,
-        OUT is_on bool[], OUT fired_before float8[], OUT thresholds float8[], OUT amount float8, OUT events float8, OUT frauds float8,
+        OUT is_on bool[], OUT is_rare bool[], OUT thresholds float8[], OUT amount float8, OUT frauds float8,
         OUT caught float8, OUT by_frauds bool)
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_fit_rules';
 COMMENT ON FUNCTION risk_alert_internal._fit_rules(text, int[], bool[], float8[], float8) IS
@@ -95,10 +95,9 @@ COMMENT ON FUNCTION risk_alert_internal._rules_to_tune(risk_alert.streams) IS
     'internal: the active and shadow rules of a stream; those with a note are left alone';
 
 -- Divides the latest two million events whose labels are known into periods.  The first 10 % only fill the windows.
--- The last 30 % ("later") are held out to test the result.  The 20 % before them ("recent") must keep the alert budget
--- by themselves too, since counts drift over time.
+-- The last 30 % ("later") must keep the alert budget by themselves, and their labels are held out to test the result.
 CREATE FUNCTION risk_alert_internal._tuning_periods(s risk_alert.streams, from_time timestamptz, to_time timestamptz, label_delay interval,
-        OUT begins timestamptz, OUT recent timestamptz, OUT later timestamptz, OUT ends timestamptz, OUT events bigint, OUT per_day float8)
+        OUT begins timestamptz, OUT later timestamptz, OUT ends timestamptz, OUT events bigint, OUT per_day float8)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -106,13 +105,12 @@ DECLARE
     times timestamptz[];
 BEGIN
     to_time := LEAST(to_time, now() - COALESCE(label_delay, '0'));
-    EXECUTE format('SELECT percentile_disc(''{0,0.1,0.5,0.7,1}''::float8[]) WITHIN GROUP (ORDER BY at), count(*) FROM ('
+    EXECUTE format('SELECT percentile_disc(''{0,0.1,0.7,1}''::float8[]) WITHIN GROUP (ORDER BY at), count(*) FROM ('
                    'SELECT %1$I::timestamptz FROM %2$s WHERE %1$I > ''-infinity'' AND %1$I >= $1 AND %1$I < $2 ORDER BY %1$I DESC LIMIT 2000000) t (at)',
                    s.event_time, s.table_name) INTO times, events USING COALESCE(from_time, '-infinity'), to_time;
     begins := times[CASE WHEN from_time IS NULL THEN 2 ELSE 1 END];
-    recent := times[3];
-    later := times[4];
-    ends := times[5] + interval '1 microsecond';
+    later := times[3];
+    ends := times[4] + interval '1 microsecond';
     IF events < 1000 OR begins >= later THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('stream "%s" has too little history to tune its rules', s.stream),
             DETAIL = format('It has %s events before %s, but needs 1,000 with different times.', events, to_time),
@@ -124,11 +122,11 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._tuning_periods(risk_alert.streams, timestamptz, timestamptz, interval) IS
     'internal: the periods on which rules are fitted and tested';
 
--- Fits the thresholds of the conditions to the earlier period, and returns the new conditions.  Legitimate events are
--- sampled by a hash of their keys.  "path" is the caller's search_path, under which the label and the amount are
--- evaluated.
+-- Fits the thresholds of the conditions, and returns the new conditions.  All events but the earlier period's frauds are
+-- sampled by a hash of their keys, and the budget is cut by twice the sample's standard error.  "path" is the caller's
+-- search_path, under which the label and the amount are evaluated.
 CREATE FUNCTION risk_alert_internal._fit_conditions(stream text, conditions text[], label text, label_delay interval, amount text,
-        begins timestamptz, recent timestamptz, later timestamptz, events bigint, share float8, path text,
+        begins timestamptz, later timestamptz, ends timestamptz, events bigint, share float8, path text,
         OUT new_conditions text[], OUT is_rare bool[], OUT amount_condition text, OUT frauds float8, OUT recall float8, OUT by_frauds bool)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -152,12 +150,12 @@ BEGIN
            ARRAY(SELECT unnest(risk_alert_internal._tuning_inputs(c)) FROM unnest(conditions) c) AS inputs INTO given;
     PERFORM set_config('search_path', concat_ws(', ', 'pg_catalog', NULLIF(path, '')), true);
     fit := risk_alert_internal._fit_rules(
-        format('SELECT CASE WHEN t.label THEN 1 ELSE 1 / %1$L::float8 END, t.label IS TRUE, t.event_time >= %2$L, t.inputs '
-               'FROM risk_alert.training_data(%3$L, %4$L, %5$L, %6$L, %7$L, %8$L) t '
-               'WHERE t.label OR hashtext(t.event_key) & 1048575 < %1$L::float8 * 1048576',
-               sampled, recent, stream, format('(%s)::float8', COALESCE(amount, 'NULL')) || given.inputs, COALESCE(label, 'false'),
-               label_delay, begins, later),
-        given.counts, given.is_strict, given.originals, share);
+        format('SELECT CASE WHEN f.fraud THEN 1 ELSE 1 / %1$L::float8 END, f.fraud, t.event_time >= %2$L, t.inputs '
+               'FROM risk_alert.training_data(%3$L, %4$L, %5$L, %6$L, %7$L, %8$L) t, LATERAL (SELECT t.label IS TRUE AND t.event_time < %2$L) f (fraud) '
+               'WHERE f.fraud OR hashtext(t.event_key) & 1048575 < %1$L::float8 * 1048576',
+               sampled, later, stream, format('(%s)::float8', COALESCE(amount, 'NULL')) || given.inputs, COALESCE(label, 'false'),
+               label_delay, begins, ends),
+        given.counts, given.is_strict, given.originals, share * (1 - 2 * sqrt((1 - sampled) / (0.3 * events * sampled * share))));
     PERFORM set_config('search_path', 'pg_catalog, pg_temp', true);
 
     new_conditions := ARRAY(
@@ -168,7 +166,7 @@ BEGIN
                                     ' AND ' ORDER BY p.place) END
           FROM jsonb_to_recordset(parts) p (rule int, place int, part text, is_upper bool, template text, position int),
                LATERAL (SELECT fit.thresholds[p.position]) t (threshold) GROUP BY p.rule ORDER BY p.rule);
-    is_rare := ARRAY(SELECT f <= 0.01 * share * fit.events FROM unnest(fit.fired_before) f);
+    is_rare := fit.is_rare;
     amount_condition := '(' || amount || ') > ' || fit.amount::numeric;
     frauds := fit.frauds;
     recall := fit.caught / NULLIF(fit.frauds, 0);
@@ -202,7 +200,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._as_fitted(risk_alert_internal._tuned_rule, text, bool, bool) IS
     'internal: a rule with its fitted condition, which is NULL if the fit has turned it off';
 
-CREATE FUNCTION risk_alert_internal._warn_of_tuning(total risk_alert_internal._tuned_rule, per_thousand float8, label text, by_frauds bool,
+CREATE FUNCTION risk_alert_internal._warn_of_tuning(total risk_alert_internal._tuned_rule, label text, by_frauds bool,
                                                     earlier_frauds float8, earlier_recall float8, later_frauds bigint, lost jsonb) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -222,11 +220,9 @@ BEGIN
             USING DETAIL = format('On the later period, its recall is %s, and theirs %s.', total.amount_recall, total.new_recall),
                   HINT = 'Create a rule on the amount, or features that describe your frauds, and tune again.';
     END IF;
-    IF total.new_per_thousand > 1.5 * per_thousand OR (by_frauds AND total.new_recall < 0.7 * earlier_recall) THEN
+    IF by_frauds AND total.new_recall < 0.7 * earlier_recall THEN
         RAISE WARNING 'the tuned rules do much worse on the later period'
-            USING DETAIL = CASE WHEN total.new_per_thousand > 1.5 * per_thousand
-                                THEN format('They fire for %s of 1,000 events there.', total.new_per_thousand)
-                                ELSE format('Their recall falls from %s to %s.', round(earlier_recall::numeric, 3), total.new_recall) END,
+            USING DETAIL = format('Their recall falls from %s to %s.', round(earlier_recall::numeric, 3), total.new_recall),
                   HINT = 'Traffic or frauds may have changed. Pass a later from_time, and watch the rules in shadow first.';
     END IF;
     IF (lost ->> 'fired')::bigint > 0 THEN
@@ -236,7 +232,7 @@ BEGIN
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._warn_of_tuning(risk_alert_internal._tuned_rule, float8, text, bool, float8, float8, bigint, jsonb) IS
+COMMENT ON FUNCTION risk_alert_internal._warn_of_tuning(risk_alert_internal._tuned_rule, text, bool, float8, float8, bigint, jsonb) IS
     'internal: says if the result of tune_rules() deserves doubt';
 
 CREATE FUNCTION risk_alert_internal._apply_tuning(s risk_alert.streams, rules risk_alert_internal._tuned_rule[], from_time timestamptz,
@@ -268,7 +264,7 @@ COMMENT ON FUNCTION risk_alert_internal._apply_tuning(risk_alert.streams, risk_a
 
 CREATE FUNCTION risk_alert_internal._tune_rules(stream_name text, per_thousand float8, apply bool, per_day float8, label text,
                                                 label_delay interval, amount text, from_time timestamptz, to_time timestamptz, path text)
-    RETURNS SETOF risk_alert_internal._tuned_rule
+    RETURNS TABLE (result risk_alert_internal._tuned_rule, thousands_a_day numeric)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET jit = off
@@ -307,7 +303,7 @@ BEGIN
     END IF;
     RAISE NOTICE 'fitting on the events from % to %, and testing on those until %', period.begins, period.later, period.ends;
     fit := risk_alert_internal._fit_conditions(s.stream, ARRAY(SELECT (rules[i]).old_condition FROM unnest(tuned) i), label, label_delay,
-                                               amount, period.begins, period.recent, period.later, period.events, per_thousand / 1000, path);
+                                               amount, period.begins, period.later, period.ends, period.events, per_thousand / 1000, path);
     FOR n IN 1 .. cardinality(tuned) LOOP
         rules[tuned[n]] := risk_alert_internal._as_fitted(rules[tuned[n]], fit.new_conditions[n], fit.is_rare[n], fit.by_frauds);
     END LOOP;
@@ -330,12 +326,11 @@ BEGIN
                period.later, period.ends, label, label_delay, new_columns => false) v;
     PERFORM set_config('search_path', 'pg_catalog, pg_temp', true);
 
-    -- Keep the old rules if they catch more frauds with no more alerts.  That happens if the frauds are so recent
+    -- Keep the old rules if they catch more frauds within the budget.  That happens if the frauds are so recent
     -- that the fit has seen few of them.
     IF lost IS NOT NULL AND (measured #> ARRAY[total.old_condition, 'recall']) > (measured #> ARRAY[total.new_condition, 'recall'])
-       AND (measured #>> ARRAY[total.old_condition, 'per_thousand'])::float8
-           <= GREATEST(per_thousand, 1.1 * (measured #>> ARRAY[total.new_condition, 'per_thousand'])::float8) THEN
-        RAISE NOTICE 'the active rules stay as they are, since they catch more frauds on the later period with no more alerts';
+       AND (measured #>> ARRAY[total.old_condition, 'per_thousand'])::float8 <= per_thousand THEN
+        RAISE NOTICE 'the active rules stay as they are, since they catch more frauds on the later period within the budget';
         rules := ARRAY(SELECT jsonb_populate_record(r, jsonb_build_object('new_condition', r.old_condition, 'new_status', r.old_status,
                                                                           'note', CASE WHEN r.note ^@ 'left alone' THEN r.note END)) FROM unnest(rules) r);
         total.new_condition := total.old_condition;
@@ -353,7 +348,7 @@ BEGIN
     total.amount_recall := measured #>> ARRAY[fit.amount_condition, 'recall'];
     total.note := concat('all tuned rules together', format('; %s fires for ', fit.amount_condition)
                          || (measured #>> ARRAY[fit.amount_condition, 'per_thousand']) || ' of 1,000');
-    PERFORM risk_alert_internal._warn_of_tuning(total, per_thousand, label, fit.by_frauds, fit.frauds, fit.recall,
+    PERFORM risk_alert_internal._warn_of_tuning(total, label, fit.by_frauds, fit.frauds, fit.recall,
                                                 (measured #>> '{true,frauds}')::bigint, CASE WHEN label IS NULL THEN (measured -> lost) - 'frauds' ELSE measured -> lost END);
     IF EXISTS (SELECT FROM unnest(rules) t JOIN risk_alert.rules r USING (rule)
                 WHERE r.stream = s.stream AND (t.new_condition, t.new_status) <> (t.old_condition, t.old_status)
@@ -364,7 +359,7 @@ BEGIN
     PERFORM risk_alert_internal._apply_tuning(s, rules[2:], period.later, period.ends, concat(
                 format('tune_rules(): %s alerts in 1,000 instead of %s', total.new_per_thousand, total.old_per_thousand),
                 ', and a recall of ' || total.new_recall || ' instead of ' || total.old_recall)) WHERE apply;
-    RETURN QUERY SELECT * FROM unnest(total || rules[2:]);
+    RETURN QUERY SELECT r, period.per_day::numeric / 1000 FROM unnest(total || rules[2:]) r;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._tune_rules(text, float8, bool, float8, text, interval, text, timestamptz, timestamptz, text) IS
@@ -374,14 +369,17 @@ CREATE FUNCTION risk_alert.tune_rules(stream text, per_thousand double precision
                                       per_day double precision DEFAULT NULL, label text DEFAULT NULL, label_delay interval DEFAULT NULL,
                                       amount text DEFAULT NULL, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)
     RETURNS TABLE (rule text, old_condition text, new_condition text, old_status text, new_status text, old_per_thousand numeric,
-                   new_per_thousand numeric, old_recall numeric, new_recall numeric, new_precision numeric, amount_recall numeric, note text)
+                   new_per_thousand numeric, old_recall numeric, new_recall numeric, new_precision numeric, amount_recall numeric, note text,
+                   old_per_day numeric, new_per_day numeric)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 20
 BEGIN ATOMIC
-    SELECT * FROM risk_alert_internal._tune_rules(stream, per_thousand, apply, per_day, label, label_delay, amount, from_time, to_time,
-                                                  pg_catalog.current_setting('search_path'));
+    SELECT (t.result).*, pg_catalog.round((t.result).old_per_thousand * t.thousands_a_day, 1),
+           pg_catalog.round((t.result).new_per_thousand * t.thousands_a_day, 1)
+      FROM risk_alert_internal._tune_rules(stream, per_thousand, apply, per_day, label, label_delay, amount, from_time, to_time,
+                                           pg_catalog.current_setting('search_path')) t;
 END;
 COMMENT ON FUNCTION risk_alert.tune_rules(text, double precision, bool, double precision, text, interval, text, timestamptz, timestamptz) IS
-    'fits the thresholds of a stream''s active and shadow rules to its history, so that together they fire for `per_thousand` of '
+    'fits the thresholds of a stream''s active and shadow rules to its history, so that together they fire for at most `per_thousand` of '
     '1,000 events, or for `per_day` events. Returns each rule''s old and new condition and status, with figures from a later period; '
     'the row whose `rule` is NULL covers all tuned rules. Only `apply` changes anything. See doc/tuning.md';
 REVOKE ALL ON FUNCTION risk_alert.tune_rules(text, double precision, bool, double precision, text, interval, text, timestamptz, timestamptz) FROM PUBLIC;

@@ -219,7 +219,7 @@ make_result(FunctionCallInfo fcinfo, Sample *sample, bool labelled)
 {
 	const RaFit *fit = &sample->fit;
 	ArrayBuildState *on = initArrayResult(BOOLOID, CurrentMemoryContext, false);
-	ArrayBuildState *fired = initArrayResult(FLOAT8OID, CurrentMemoryContext, false);
+	ArrayBuildState *rare = initArrayResult(BOOLOID, CurrentMemoryContext, false);
 	ArrayBuildState *thresholds = initArrayResult(FLOAT8OID, CurrentMemoryContext, false);
 	double		caught = 0;
 	double		above = 0;
@@ -229,7 +229,7 @@ make_result(FunctionCallInfo fcinfo, Sample *sample, bool labelled)
 	for (const RaFitRule *rule = fit->rules; rule < fit->rules + fit->nrules; rule++)
 	{
 		accumArrayResult(on, BoolGetDatum(rule->on), false, BOOLOID, CurrentMemoryContext);
-		accumArrayResult(fired, Float8GetDatum(rule->fired_before), false, FLOAT8OID, CurrentMemoryContext);
+		accumArrayResult(rare, BoolGetDatum(rule->rare), false, BOOLOID, CurrentMemoryContext);
 		for (const RaThreshold *t = rule->thresholds; t < rule->thresholds + rule->nthresholds; t++)
 			accumArrayResult(thresholds, Float8GetDatum(ra_level_value(t->level)), !rule->on || t->level == t->original,
 							 FLOAT8OID, CurrentMemoryContext);
@@ -241,10 +241,10 @@ make_result(FunctionCallInfo fcinfo, Sample *sample, bool labelled)
 		amount = sample->amounts[e].value;
 	(void) get_call_result_type(fcinfo, NULL, &desc);
 	return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), (Datum[]) {
-		makeArrayResult(on, CurrentMemoryContext), makeArrayResult(fired, CurrentMemoryContext),
-		makeArrayResult(thresholds, CurrentMemoryContext), Float8GetDatum(amount), Float8GetDatum(sample->weight),
+		makeArrayResult(on, CurrentMemoryContext), makeArrayResult(rare, CurrentMemoryContext),
+		makeArrayResult(thresholds, CurrentMemoryContext), Float8GetDatum(amount),
 		Float8GetDatum(sample->frauds), Float8GetDatum(caught), BoolGetDatum(labelled)
-	}, (bool[]) {false, false, false, isinf(amount), false, false, false, false}));
+	}, (bool[]) {false, false, false, isinf(amount), false, false, false}));
 }
 
 /* Sort amounts in descending order */

@@ -9,6 +9,9 @@
  *
  * Without labels, each rule may fire for the same number of events.  A bisection finds the highest
  * number with which all together keep the budget.
+ *
+ * The budget must also hold among the recent events alone, since counts drift while long windows
+ * fill up.  Their labels are withheld, so that the caller can test the result on them.
  */
 #include <math.h>
 #include <stdlib.h>
@@ -31,6 +34,9 @@
 
 #define BISECTIONS 16
 
+/* A rule is rare if it takes at most this share of the budget */
+#define RARE 0.01
+
 /* Sums of the weights of events */
 typedef struct Tally
 {
@@ -50,6 +56,7 @@ typedef struct Fitting
 	RaFit	   *fit;
 	Tally		total;
 	Tally		alerts;			/* the events for which some enabled rule fires */
+	double		reserved;		/* the recent alerts of rare rules */
 	Histogram	histogram;
 } Fitting;
 
@@ -60,6 +67,7 @@ static bool improve_rule(Fitting *fitting, RaFitRule *rule, double price);
 static void limit_rule(Fitting *fitting, RaFitRule *rule, double most);
 static int	finest_threshold(Fitting *fitting, const RaFitRule *rule);
 static int	simplest_level(const Histogram *histogram, const RaThreshold *threshold, int level);
+static int	lowest_level(const RaThreshold *threshold);
 static int	roundness(int level);
 
 static inline void
@@ -76,11 +84,17 @@ sum_of(Tally a, Tally b)
 	return (Tally) {a.all + b.all, a.recent + b.recent, a.frauds + b.frauds};
 }
 
+static inline double
+labelled(Tally tally)
+{
+	return tally.all - tally.recent;
+}
+
 static inline bool
 keeps_budget(const Fitting *fitting, Tally alerts)
 {
 	return alerts.all <= fitting->fit->share * fitting->total.all + 0.01 &&
-		alerts.recent <= fitting->fit->share * fitting->total.recent + 0.01;
+		alerts.recent + fitting->reserved <= fitting->fit->share * fitting->total.recent + 0.01;
 }
 
 /* Is this a test like "amount > 0", which excludes refunds?  Such a threshold may rise, but never falls. */
@@ -139,7 +153,7 @@ void
 ra_fit_to_frauds(RaFit *fit)
 {
 	Fitting	   *fitting = begin_fitting(fit);
-	double		chance = fitting->total.frauds / fitting->total.all;
+	double		chance = fitting->total.frauds / labelled(fitting->total);
 
 	for (double price = 1; price > chance && chance > 0;)
 	{
@@ -165,8 +179,8 @@ ra_fit_to_budget(RaFit *fit)
 	/* rules without a threshold cannot be made rarer, so they get up to half of the budget first */
 	for (RaFitRule *rule = fit->rules; rule < fit->rules + fit->nrules; rule++)
 	{
-		rule->kept = rule->fired_before > 0 && finest_threshold(fitting, rule) < 0 &&
-			fitting->alerts.all + rule->fired_before <= high / 2;
+		switch_rule(fitting, rule, rule->fired_before > 0 && finest_threshold(fitting, rule) < 0);
+		rule->kept = rule->on && keeps_budget(fitting, sum_of(fitting->alerts, fitting->alerts));
 		switch_rule(fitting, rule, rule->kept);
 	}
 	for (int step = 0; step <= BISECTIONS; step++)
@@ -191,16 +205,20 @@ begin_fitting(RaFit *fit)
 
 	fitting->fit = fit;
 	fitting->total = fitting->alerts = (Tally) {0};
+	fitting->reserved = 0;
 	for (size_t e = 0; e < fit->nevents; e++)
 		add_event(&fitting->total, &fit->events[e], 1);
 	for (RaFitRule *rule = fit->rules; rule < fit->rules + fit->nrules; rule++)
 	{
 		rule->on = false;
-		rule->fired_before = 0;
 		for (int t = 0; t < rule->nthresholds; t++)
 			rule->thresholds[t].level = rule->thresholds[t].original;
-		for (size_t n = 0; n < rule->nevents; n++)
-			rule->fired_before += meets(rule, n, -1) ? fit->events[rule->events[n]].weight : 0;
+		switch_rule(fitting, rule, true);
+		rule->fired_before = fitting->alerts.all;
+		rule->rare = rule->fired_before <= RARE * fit->share * fitting->total.all;
+		fitting->reserved += rule->rare ? fitting->alerts.recent : 0;
+		switch_rule(fitting, rule, false);
+		fitting->alerts = (Tally) {0};	/* drop rounding errors */
 	}
 	return fitting;
 }
@@ -242,7 +260,7 @@ fill_histogram(Fitting *fitting, const RaFitRule *rule, int threshold, bool only
 static bool
 improve_rule(Fitting *fitting, RaFitRule *rule, double price)
 {
-	double		chance = fitting->total.frauds / fitting->total.all;
+	double		chance = fitting->total.frauds / labelled(fitting->total);
 	bool		was_on = rule->on;
 	double		best = 0;
 	int			best_threshold = -1;
@@ -253,19 +271,21 @@ improve_rule(Fitting *fitting, RaFitRule *rule, double price)
 	for (int t = 0; t < rule->nthresholds || t == 0; t++)
 	{
 		Tally		added = {0};
-		int			lowest = rule->nthresholds > 0 && is_sign_test(&rule->thresholds[t]) ? ZERO_LEVEL : 1;
+		int			lowest = rule->nthresholds > 0 ? lowest_level(&rule->thresholds[t]) : 1;
 
 		fill_histogram(fitting, rule, t, true);
 		for (int level = RA_LEVELS - 1; level >= lowest; level--)
 		{
 			double		gain;
+			double		expected;
 
 			added = sum_of(added, fitting->histogram.at[level]);
 			if (!keeps_budget(fitting, sum_of(fitting->alerts, added)))
 				break;
-			gain = added.frauds - price * added.all;
+			gain = added.frauds - price * labelled(added);
+			expected = chance * labelled(added);
 			if (gain > best + 1e-6 &&
-				added.frauds >= chance * added.all + DEVIATIONS * sqrt(chance * added.all) + EXTRA_FRAUDS)
+				added.frauds >= expected + DEVIATIONS * sqrt(expected) + EXTRA_FRAUDS)
 			{
 				best = gain;
 				best_threshold = t;
@@ -284,7 +304,7 @@ improve_rule(Fitting *fitting, RaFitRule *rule, double price)
 
 /*
  * Move a threshold so that the rule fires for at most "most" events, or turn it off.  Its threshold
- * stays above the median, unless it was written lower, and a positive one stays positive.
+ * stays above the median, unless it was written lower.
  */
 static void
 limit_rule(Fitting *fitting, RaFitRule *rule, double most)
@@ -306,11 +326,10 @@ limit_rule(Fitting *fitting, RaFitRule *rule, double most)
 	fill_histogram(fitting, rule, t, false);
 	for (int level = 1; level < RA_LEVELS; level++)
 		all += histogram->at[level].all;
-	for (int level = RA_LEVELS - 1; level > 0; level--)
+	for (int level = RA_LEVELS - 1, end = lowest_level(&rule->thresholds[t]); level >= end; level--)
 	{
 		fired += histogram->at[level].all;
-		if (fired > most || (level < rule->thresholds[t].original && fired > all / 2) ||
-			(level <= ZERO_LEVEL && rule->thresholds[t].original > ZERO_LEVEL))
+		if (fired > most || (level < rule->thresholds[t].original && fired > all / 2))
 			break;
 		lowest = histogram->at[level].all > 0 ? level : lowest;
 	}
@@ -361,8 +380,10 @@ simplest_level(const Histogram *histogram, const RaThreshold *threshold, int lev
 		return threshold->level;
 	if (lowest == 1)			/* no event is below, so there is no middle */
 		lowest = ra_level_of(floor(ra_level_value(level)), false);
+	if (lowest < lowest_level(threshold))
+		lowest = lowest_level(threshold);
 	middle = (ra_level_value(lowest) + ra_level_value(level)) / 2;
-	for (int other = lowest > 0 ? lowest : 1; other < level; other++)
+	for (int other = lowest; other < level; other++)
 	{
 		int			order = roundness(other) - roundness(best);
 
@@ -370,6 +391,25 @@ simplest_level(const Histogram *histogram, const RaThreshold *threshold, int lev
 			best = other;
 	}
 	return best;
+}
+
+/*
+ * Return the lowest level at which a threshold keeps its meaning.  It never falls below 1, 0 or -1,
+ * and a value of exactly that still fails if it failed before.  So "above average" stays above it,
+ * "several" stays more than one, and a share stays positive.  Upper bounds are negated, so -1 keeps
+ * "below average" below it.
+ */
+static int
+lowest_level(const RaThreshold *threshold)
+{
+	for (int point = 1; point >= -1; point--)
+	{
+		int			level = ra_level_of(point, false);
+
+		if (threshold->original >= level)
+			return level + (threshold->original > level && (!threshold->strict || point == 0));
+	}
+	return 1;
 }
 
 /* Rank how round a level's value is: whole numbers rank highest, and then those with fewer digits */

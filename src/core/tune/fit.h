@@ -39,6 +39,7 @@ typedef struct RaFitRule
 	/* Results */
 	bool		on;
 	bool		kept;			/* true if the rule stays on regardless of the other rules */
+	bool		rare;			/* true if it is too rare to judge; the caller may leave it on */
 	double		fired_before;	/* total weight of the events for which the rule fires as written */
 } RaFitRule;
 
@@ -46,7 +47,7 @@ typedef struct RaFitEvent
 {
 	float		weight;			/* number of events that this sampled event stands for */
 	bool		fraud;
-	bool		recent;			/* true if the event is from the last part of the period */
+	bool		recent;			/* true if it is from the last part, which has no labels */
 	uint16_t	fired;			/* number of enabled rules that fire for it; the caller sets this to 0 */
 } RaFitEvent;
 

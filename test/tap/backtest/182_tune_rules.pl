@@ -63,7 +63,7 @@ foreach my $budget (5, 20, 100)
 {
 	my $found = query("SELECT new_per_thousand FROM tune_rules('t', $budget) WHERE rule IS NULL");
 
-	ok($found > 0.5 * $budget && $found < 1.5 * $budget, "without a label, a budget of $budget gives $found");
+	ok($found > 0.5 * $budget && $found <= $budget, "without a label, a budget of $budget gives $found");
 }
 is(query(q{SELECT new_condition FROM tune_rules('t', per_day => 28.8)}), query(q{SELECT new_condition FROM tune_rules('t', 20)}),
 	'28.8 a day are 20 in 1,000 here');
@@ -122,7 +122,33 @@ query(q{CREATE TABLE yen AS SELECT id, at, dice(id, 'e') AS card, amount * 100 A
 like(messages(q{SELECT install_pack('yen', 'card_payments')}), qr/HINT:  SELECT \* FROM risk_alert.tune_rules\('yen'/,
 	'a pack that fires on too much points to tune_rules');
 my $found = query(q{SELECT new_per_thousand FROM tune_rules('yen') WHERE rule IS NULL});
-ok($found > 5 && $found < 15, "... which brings it to $found in 1,000");
+ok($found > 5 && $found <= 10, "... which brings it to $found in 1,000");
+
+is( query(q{SELECT new_per_day FROM tune_rules('yen') WHERE rule IS NULL}), query("SELECT round($found * 1.44, 1)"),
+	'... of 1,440 events a day');
+
+# The count of 30 days grows throughout the 14 days
+query(q{CREATE TABLE growing AS SELECT id, at, card, fraud FROM t; ALTER TABLE growing ADD PRIMARY KEY (id);
+        CREATE INDEX ON growing (card, at); SELECT watch('growing', 'at');
+        SELECT create_feature('growing', 'n', 'card', 'count(*)', '30 days'); SELECT create_rule('growing', 'many', 'n > 5', 0, decision => 'review')});
+my $many = query(q{SELECT new_condition FROM tune_rules('growing', 50) WHERE rule = 'many'});
+$found = query(qq{SELECT 1000 * avg(($many)::int) FROM (SELECT id, count(*) OVER (PARTITION BY card ORDER BY at) AS n FROM t) c WHERE id >= 14000});
+ok($found > 25 && $found <= 50, "with counts that keep growing, a budget of 50 gives $found on the later period");
+
+# Frauds begin on the wrong side of each rule's meaning, and the budget would allow to follow them there
+query(q{CREATE TABLE sides AS SELECT id, at, (a + 1) / 2500.0 + CASE WHEN a > 990 THEN 2 ELSE 0 END AS above, 1.0 AS usual,
+                                     CASE WHEN c > 990 THEN 0.1 ELSE 3 - c / 1000.0 END AS below,
+                                     CASE WHEN amount > 990 THEN 4 WHEN amount > 950 THEN 1 ELSE 0 END AS n,
+                                     a > 950 OR c > 950 OR amount > 950 AS fraud FROM t;
+        ALTER TABLE sides ADD PRIMARY KEY (id); SELECT watch('sides', 'at');
+        SELECT create_rule('sides', rule, condition, 0, decision => 'review', status => 'shadow')
+          FROM (VALUES ('above', 'above > 5 * usual'), ('below', 'below < 0.05 * usual'), ('several', 'n >= 5')) r (rule, condition)});
+foreach my $label (q{'fraud'}, 'NULL')
+{
+	my $any = query(qq{SELECT string_agg(new_condition, ' OR ') FROM tune_rules('sides', 200, label => $label) WHERE new_status = 'active'});
+
+	is(query(qq{SELECT bool_and(($any) = (above > usual OR below < usual OR n > 1)) FROM sides}), 't', "thresholds keep their meaning: $any");
+}
 
 $node->stop;
 done_testing();

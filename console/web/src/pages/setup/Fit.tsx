@@ -23,6 +23,8 @@ interface Props {
   next: string;
 }
 
+type FittedRule = TunedRule & Partial<Record<'old_per_day' | 'new_per_day', TunedRule['new_per_thousand']>>;
+
 const isChanged = (row: TunedRule) => row.old_condition !== row.new_condition || row.old_status !== row.new_status;
 
 /** The dialog expects each rule as it was fitted, so it overwrites no change that a colleague has made since. */
@@ -60,7 +62,7 @@ async function openApplyDialog({ stream: { stream }, next }: Props, changed: Tun
   );
 }
 
-function Result({ rows, ...props }: Props & { rows: TunedRule[] }) {
+function Result({ rows, ...props }: Props & { rows: FittedRule[] }) {
   const total = rows.find((row) => row.rule === null);
   const rules = rows.filter((row) => row !== total);
   const changed = rules.filter(isChanged);
@@ -70,8 +72,8 @@ function Result({ rows, ...props }: Props & { rows: TunedRule[] }) {
       <div className="row wrap inset">
         <p className="grow" role="status">
           <strong>
-            The fitted rules fire for {hundredths(total?.new_per_thousand)} of 1,000 later rows, instead of{' '}
-            {hundredths(total?.old_per_thousand)}.
+            On the latest rows, the fitted rules raise up to {hundredths(total?.new_per_day)} alerts a day, instead of{' '}
+            {hundredths(total?.old_per_day)}.
           </strong>{' '}
           {total?.new_recall && `They catch ${percent(total.new_recall)} of the frauds. `}
           {total?.amount_recall && `A threshold on the amount alone catches ${percent(total.amount_recall)}.`}
@@ -102,8 +104,8 @@ function Result({ rows, ...props }: Props & { rows: TunedRule[] }) {
               </div>
             ),
           },
-          { title: 'Of 1,000, before', minor: true, kind: 'number', cell: (row) => hundredths(row.old_per_thousand) },
-          { title: 'Of 1,000, fitted', kind: 'number', cell: (row) => hundredths(row.new_per_thousand) },
+          { title: 'A day, before', minor: true, kind: 'number', cell: (row) => hundredths(row.old_per_day) },
+          { title: 'A day, fitted', kind: 'number', cell: (row) => hundredths(row.new_per_day) },
           { title: 'Frauds caught', minor: true, kind: 'number', cell: (row) => percent(row.new_recall) },
         ]}
       />
