@@ -171,11 +171,23 @@ SELECT is_blocked('card', 20), is_trusted('card', 21);
 SELECT action, state, decided_by FROM party_actions ORDER BY made_at;
 
 -- claim: an old request to unblock does not lift a newer block
-SELECT unblock_party('card', 20, 'found');
-RESET SESSION AUTHORIZATION;
-SELECT block_party('card', 20, note => 'stolen again');
+SELECT block_party('card', 20, note => 'stolen again'), unblock_party('card', 20, 'found');
 SET SESSION AUTHORIZATION dk_ann;
+SELECT approve_action(action_id) FROM party_actions WHERE note = 'stolen again';
 SELECT approve_action(action_id) FROM party_actions WHERE action = 'unblock';
+
+-- claim: a request replaces an earlier one of its kind, and cannot be approved once a later action has taken effect
+SELECT block_party('card', 22, note => 'first'), block_party('card', 22, note => 'second'), trust_party('card', 22, note => 'third');
+SELECT note, state FROM party_actions WHERE value = '22' ORDER BY made_at;
+SET SESSION AUTHORIZATION dk_bob;
+SELECT approve_action(action_id) FROM party_actions WHERE note = 'second';
+SELECT unblock_party('card', 22, 'fourth');
+SET SESSION AUTHORIZATION dk_ann;
+SELECT approve_action(action_id) FROM party_actions WHERE note = 'fourth';
+SET SESSION AUTHORIZATION dk_bob;
+SELECT approve_action(action_id) FROM party_actions WHERE note = 'first';
+SELECT approve_action(action_id) FROM party_actions WHERE note = 'third';
+SELECT is_blocked('card', 22), is_trusted('card', 22), count(*) FROM party_actions WHERE value = '22' AND state = 'pending';
 
 -- claim: a block does not reveal a column that the analyst may not read
 RESET SESSION AUTHORIZATION;

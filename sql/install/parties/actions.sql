@@ -2,6 +2,7 @@
 --
 -- A row is never replaced.  Of the rows about one party, or one entity of a limit, the latest one that has not
 -- expired applies, so backtests know what held when.  An action that needs approval begins when a second person gives it.
+-- Until then it is a request, which ends if a later one takes effect, or asks for the same kind of action.
 -- src/rules/party/actions.c reads the table.  Other nodes get copies under the same id, and apply their own rule of approval.
 
 CREATE FUNCTION risk_alert_internal._action_key(subject text, parts text[]) RETURNS bigint
@@ -73,8 +74,9 @@ CREATE VIEW risk_alert.party_actions AS
                 WHEN a.action NOT IN ('note', 'pass') AND EXISTS (
                     SELECT FROM risk_alert.party_action b
                      WHERE b.key = a.key AND b.subject = a.subject AND b.parts = a.parts AND b.stream IS NOT DISTINCT FROM a.stream
-                       AND b.action NOT IN ('note', 'pass') AND b.began_at > a.began_at
-                       AND (b.until <= pg_catalog.statement_timestamp()) IS NOT TRUE) THEN 'replaced'
+                       AND b.action NOT IN ('note', 'pass')
+                       AND CASE WHEN a.began_at IS NULL THEN b.made_at > a.made_at AND (b.began_at IS NOT NULL OR b.action = a.action)
+                                ELSE b.began_at > a.began_at AND (b.until <= pg_catalog.statement_timestamp()) IS NOT TRUE END) THEN 'replaced'
                 WHEN a.began_at IS NULL THEN 'pending' ELSE 'active' END AS state,
            a.note, a.made_by, a.made_at, a.decided_by, a.began_at, a.terms, a.parts, a.key
       FROM risk_alert.party_action a;
@@ -86,7 +88,7 @@ COMMENT ON COLUMN risk_alert.party_actions.name IS 'the party''s kind, or the li
 COMMENT ON COLUMN risk_alert.party_actions.value IS 'the party, the limit''s entity, or the payment''s key';
 COMMENT ON COLUMN risk_alert.party_actions.maximum IS 'the entity''s own maximum; NULL if it gets the usual one back';
 COMMENT ON COLUMN risk_alert.party_actions.until IS 'when it expires, or NULL';
-COMMENT ON COLUMN risk_alert.party_actions.state IS 'pending, rejected, active, replaced while a later action applies, expired, or used; copy for a pass of another node, whose name follows the key in `value`';
+COMMENT ON COLUMN risk_alert.party_actions.state IS 'pending, rejected, active, replaced while a later action applies or once a later request has overtaken it, expired, or used; copy for a pass of another node, whose name follows the key in `value`';
 COMMENT ON COLUMN risk_alert.party_actions.note IS 'the reason';
 COMMENT ON COLUMN risk_alert.party_actions.made_by IS 'who asked for it';
 COMMENT ON COLUMN risk_alert.party_actions.made_at IS 'when that was';
@@ -307,6 +309,10 @@ BEGIN
     ELSIF num_nonnulls(a.began_at, a.decided_at) > 0 THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('the action has %s already', CASE WHEN a.began_at IS NULL THEN 'been rejected' ELSE 'taken effect' END);
+    ELSIF approves AND EXISTS (SELECT FROM risk_alert.party_actions v WHERE (v.action_id, v.state) = (wanted, 'replaced')) THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = 'a later request has replaced this one',
+            DETAIL = 'It has taken effect already, or asks for the same kind of action.',
+            HINT = 'Look at the latest request, and ask again if this action is still needed.';
     ELSIF approves AND (a.made_by = pg_get_userbyid(caller) OR a.made_login = session_user)
           AND NOT (SELECT r.rolsuper FROM pg_roles r WHERE r.oid = caller) THEN
         RAISE insufficient_privilege USING MESSAGE = 'you cannot approve your own action',
