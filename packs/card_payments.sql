@@ -1,4 +1,5 @@
 -- A rule pack for risk_alert.install_pack(), which reads this file as data.  See doc/packs.md.
+-- Payments are counted with sum(1), since a sum leaves out the rows that a screen has denied.  Attempts use count().
 SELECT risk_alert.import_rules('card_payments', $rules$
 {
     "description": "Card payments: stolen cards, card testing and compromised merchants",
@@ -26,8 +27,8 @@ SELECT risk_alert.import_rules('card_payments', $rules$
          "description": "true for a confirmed fraud; may be set up to 7 days later"}
     ],
     "features": [
-        {"name": "count_1h", "entity": "card", "aggregate": "count(*)", "within": "1 hour", "filter": "amount > 0"},
-        {"name": "count_24h", "entity": "card", "aggregate": "count(*)", "within": "24 hours",
+        {"name": "count_1h", "entity": "card", "aggregate": "sum(1)", "within": "1 hour", "filter": "amount > 0"},
+        {"name": "count_24h", "entity": "card", "aggregate": "sum(1)", "within": "24 hours",
          "filter": "amount > 0"},
         {"name": "sum_24h", "entity": "card", "aggregate": "sum(amount)", "within": "24 hours"},
         {"name": "count_30d", "entity": "card", "aggregate": "count(*)", "within": "30 days", "filter": "amount > 0",
@@ -62,7 +63,7 @@ SELECT risk_alert.import_rules('card_payments', $rules$
          "filter": "fraud AND amount > 0", "delay": "7 days", "unless": "declined"},
         {"name": "bin_declined_10m", "entity": "bin", "aggregate": "count(DISTINCT card)", "within": "10 minutes",
          "filter": "declined AND amount >= 0"},
-        {"name": "ip_count_90m", "entity": "ip", "aggregate": "count(*)", "within": "90 minutes",
+        {"name": "ip_count_90m", "entity": "ip", "aggregate": "sum(1)", "within": "90 minutes",
          "filter": "amount > 0"},
         {"name": "device_cards_24h", "entity": "device", "aggregate": "count(DISTINCT card)", "within": "24 hours",
          "filter": "amount >= 0"},
@@ -177,7 +178,7 @@ SELECT risk_alert.import_rules('card_payments', $rules$
          "description": "An attempt over 500 km from the card's last one with a place, at over 900 km/h",
          "source": "Regulation (EU) 2018/389, Article 18; our thresholds",
          "condition": "risk_alert.speed_kmh(last_lat, last_lon, last_seen, lat, lon, at) > 900 AND risk_alert.distance_km(last_lat, last_lon, lat, lon) > 500 AND amount >= 0",
-         "reason": "the card was used far away at {last_seen}",
+         "reason": "the card was used in another place at {last_seen}",
          "decision": "review", "points": 0, "severity": "high", "status": "shadow"},
         {"name": "large_prepaid",
          "description": "More than 1,000 with a prepaid card",

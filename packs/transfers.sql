@@ -1,4 +1,5 @@
 -- A rule pack for risk_alert.install_pack(), which reads this file as data.  See doc/packs.md.
+-- Transfers are counted with sum(1), since a sum leaves out the rows that a screen has denied.
 SELECT risk_alert.import_rules('transfers', $rules$
 {
     "description": "Transfers between accounts: structuring, money mules and layering",
@@ -17,13 +18,13 @@ SELECT risk_alert.import_rules('transfers', $rules$
          "description": "true if the money goes to or comes from a country that you rate as high risk"}
     ],
     "features": [
-        {"name": "near_limit_7d", "entity": "payer", "aggregate": "count(*)", "within": "7 days",
+        {"name": "near_limit_7d", "entity": "payer", "aggregate": "sum(1)", "within": "7 days",
          "filter": "amount >= 9000 AND amount < 10000 AND (payer = payee) IS NOT TRUE"},
         {"name": "below_limit_24h", "entity": "payer", "aggregate": "sum(amount)", "within": "24 hours",
          "filter": "amount > 0 AND amount < 10000 AND (payer = payee) IS NOT TRUE"},
-        {"name": "round_7d", "entity": "payer", "aggregate": "count(*)", "within": "7 days",
+        {"name": "round_7d", "entity": "payer", "aggregate": "sum(1)", "within": "7 days",
          "filter": "amount >= 5000 AND amount::numeric % 1000 = 0 AND (payer = payee) IS NOT TRUE"},
-        {"name": "sent_5m", "entity": "payer", "aggregate": "count(*)", "within": "5 minutes",
+        {"name": "sent_5m", "entity": "payer", "aggregate": "sum(1)", "within": "5 minutes",
          "filter": "amount > 0 AND (payer = payee) IS NOT TRUE"},
         {"name": "payees_4d", "entity": "payer", "aggregate": "count(DISTINCT payee)", "within": "4 days",
          "filter": "amount >= 500 AND (payer = payee) IS NOT TRUE"},
@@ -129,7 +130,7 @@ SELECT risk_alert.import_rules('transfers', $rules$
          "description": "1,000 or more, and the payer's last 3 amounts in 7 days are within 10 % of it",
          "source": "Tazama, rule 006; our minimum and window",
          "condition": "sent_alike >= 3 AND amount >= 1000 AND (payer = payee) IS NOT TRUE",
-         "reason": "the last 3 transfers were close to {amount} too",
+         "reason": "{sent_alike} of the last 3 transfers were close to {amount} too",
          "decision": "review", "points": 0, "severity": "low", "status": "shadow"},
         {"name": "similar_received",
          "description": "4 of the payee's last 20 receipts in 24 hours are within 10 % of this one",

@@ -75,8 +75,14 @@ BEGIN
         PERFORM risk_alert_internal._check_new_name('feature', given ->> 'name');
         SELECT * INTO there FROM risk_alert.feature f WHERE f.stream_id = s.stream_id AND f.name = candidate;
         IF FOUND THEN
-            IF risk_alert_internal._feature_definition(there) - 'owner' = risk_alert_internal._feature_definition(
-                   risk_alert_internal._checked_feature(s, given, path, caller)) - 'owner' THEN
+            -- a sum is also equal if its filter has got the test for denied rows
+            IF risk_alert_internal._feature_definition(there) - 'owner' IN (
+                SELECT risk_alert_internal._feature_definition(risk_alert_internal._checked_feature(s, g, path, caller)) - 'owner'
+                  FROM (SELECT given UNION ALL
+                        SELECT given || jsonb_build_object('filter', concat('(' || (given ->> 'filter') || E'\n) AND ',
+                                                                            '(', m.decision, ') IS DISTINCT FROM ''deny'''))
+                          FROM risk_alert.stream t, risk_alert_internal._denial_marks(t) m
+                         WHERE t.stream_id = COALESCE(there.source_id, s.stream_id) AND there.function = 'sum' AND m.decision IS NOT NULL) v (g)) THEN
                 RETURN candidate;
             END IF;
         ELSE
@@ -88,6 +94,7 @@ BEGIN
         candidate := wanted_name || '_' || n;
     END LOOP;
     PERFORM risk_alert_internal._add_feature(s, given, path, caller);
+    PERFORM risk_alert_internal._leave_out_denied(s, candidate::name, caller) WHERE NOT given @> '{"counts_denied": true}';
     IF n > 1 THEN
         RAISE NOTICE USING
             MESSAGE = format('feature "%s" of the pack is created as "%s"', wanted_name, candidate),
@@ -349,6 +356,14 @@ BEGIN
     s := risk_alert_internal._lock_stream(stream_name);
     PERFORM risk_alert_internal._check_table_exists(s);
     PERFORM risk_alert_internal._check_access(s.relation, caller, false);
+
+    -- on a gate, a column of the pack that the table lacks defaults to the only party of that kind
+    SELECT COALESCE(jsonb_object_agg(p.kind, p.name) || columns, columns) INTO columns
+      FROM (SELECT e.value, min(e.key) FROM risk_alert.streams t, jsonb_each_text(t.parties) e
+             WHERE t.stream = s.name GROUP BY 1 HAVING count(*) = 1) p (kind, name)
+     WHERE risk_alert_internal._is_gate(s.relation) AND jsonb_typeof(columns) = 'object'
+       AND pack -> 'columns' @> jsonb_build_array(jsonb_build_object('name', p.kind))
+       AND NOT EXISTS (SELECT FROM pg_attribute a WHERE (a.attrelid, a.attname) = (s.relation, p.kind::name));
     mapping := risk_alert_internal._pack_mapping(
         s, pack, ARRAY(SELECT DISTINCT n ->> 'name' FROM jsonb_array_elements(needs) n WHERE n ->> 'kind' = 'column'),
         columns, search_path, caller);
