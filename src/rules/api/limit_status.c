@@ -10,6 +10,7 @@
 
 #include "access/htup_details.h"
 #include "access/xact.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_type.h"
 #include "executor/tuptable.h"
 #include "funcapi.h"
@@ -23,6 +24,7 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
+#include "base/compat.h"
 #include "features/compute/look.h"
 #include "features/define/calendar.h"
 #include "features/define/computed.h"
@@ -76,6 +78,7 @@ PG_FUNCTION_INFO_V1(ra_limit_part);
 static void compute_part(RaReading *reading, void *arg);
 static Inquiry inquire(FunctionCallInfo fcinfo);
 static const RaRule *find_limit(const RaRuleSet *rs, const char *name);
+static Jsonb *as_gate_stores(const RaFeatureSet *fs, Jsonb *event);
 static bool has_field(Jsonb *event, const char *name);
 static bool read_parts(Inquiry *inquiry, Jsonb *event);
 static char *find_part(const Inquiry *inquiry, Jsonb *event, int part);
@@ -139,7 +142,7 @@ ra_limit_part(PG_FUNCTION_ARGS)
 
 	inquiry.rule = find_limit(inquiry.rs, text_to_cstring(PG_GETARG_TEXT_PP(1)));
 	inquiry.entity = &fs->entities[fs->lookups[inquiry.rule->limit.feature->lookup].entity].columns;
-	ra_event_row(fs, event, &inquiry.row);
+	ra_event_row(fs, as_gate_stores(fs, event), &inquiry.row);
 	for (; inquiry.part < inquiry.entity->n; inquiry.part++)
 	{
 		if (strncmp(inquiry.entity->names[inquiry.part], part, NAMEDATALEN - 1) == 0 &&
@@ -189,6 +192,7 @@ inquire(FunctionCallInfo fcinfo)
 	inquiry.rule = find_limit(inquiry.rs, name);
 	entity = &fs->entities[fs->lookups[inquiry.rule->limit.feature->lookup].entity];
 	inquiry.entity = &entity->columns;
+	event = as_gate_stores(fs, event);
 	ra_event_row(fs, event, &inquiry.row);
 	inquiry.is_dated = has_field(event, get_attname(fs->relid, fs->time_attno, false));
 	inquiry.is_direct = entity->columns.computed && read_parts(&inquiry, event);
@@ -235,6 +239,34 @@ find_limit(const RaRuleSet *rs, const char *name)
 			 errmsg("stream \"%s\" has no active or shadow limit \"%s\"", rs->fs.name, name),
 			 errhint("SELECT name, status FROM risk_alert.limits WHERE stream = %s",
 					 quote_literal_cstr(rs->fs.name))));
+}
+
+/* For a gate, trim the event's texts and make empty ones null, as screen/gates/payment.c does */
+static Jsonb *
+as_gate_stores(const RaFeatureSet *fs, Jsonb *event)
+{
+	JsonbIterator *it = JsonbIteratorInit(&event->root);
+	JsonbParseState *json = NULL;
+	JsonbIteratorToken token;
+	JsonbValue	value;
+
+	if (!JB_ROOT_IS_OBJECT(event) ||
+		!OidIsValid(get_relation_constraint_oid(fs->relid, "risk_alert_gate", true)))
+		return event;
+	while ((token = JsonbIteratorNext(&it, &value, true)) != WJB_END_OBJECT)
+	{
+		if (token == WJB_VALUE && value.type == jbvString)
+		{
+			text	   *given = cstring_to_text_with_len(value.val.string.val, value.val.string.len);
+
+			value.val.string.val = TextDatumGetCString(
+				DirectFunctionCall2(btrim, PointerGetDatum(given), CStringGetTextDatum(" \t\r\n")));
+			value.val.string.len = strlen(value.val.string.val);
+			value.type = value.val.string.len > 0 ? jbvString : jbvNull;
+		}
+		ra_jsonb_push(&json, token, token == WJB_BEGIN_OBJECT ? NULL : &value);
+	}
+	return JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_OBJECT, NULL));
 }
 
 static bool
