@@ -28,9 +28,63 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._references_call_users(int) IS 'internal: do the references of a stream call functions of users?';
 
--- Builds the query that tries a limit on the latest rows.  It also collects the values of a currency column that
+-- Builds the query that replays the latest rows under a limit, and counts those that it refuses.  A backtest cannot do that, since
+-- it keeps a refused row in the windows of later ones.  Older rows all count, as they have happened.
+--
+-- "carried" sums up the older rows in each window, by sorting the window's start in among them.  "replay" takes one row of each
+-- entity per step, and keeps the times and running totals of the rows that count.  "since" is exclusive.
+CREATE FUNCTION risk_alert_internal._replay_query(s risk_alert.stream, f risk_alert.feature) RETURNS text
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT format($query$
+        WITH RECURSIVE latest AS (SELECT * FROM %1$s AS event WHERE %2$I < 'infinity' ORDER BY %4$s LIMIT 1000),
+        tried AS (
+            SELECT l.*, event.%2$I::timestamptz AS at, (%7$s)::timestamptz AS since, row_number() OVER (PARTITION BY l.entity ORDER BY %3$s) AS n
+              FROM latest AS event, LATERAL %6$s AS l),
+        older AS (
+            SELECT l.entity, event.%2$I::timestamptz AS at, l.counts, l.value,
+                   bool_or(l.restarts) OVER (PARTITION BY l.entity ORDER BY %4$s) AS is_reset
+              FROM %1$s AS event, LATERAL %6$s AS l
+             WHERE event.%2$I > (SELECT min(since) FROM tried) AND event.%2$I <= (SELECT min(at) FROM tried)
+               AND l.entity IN (SELECT entity FROM tried) AND ROW(%5$s) NOT IN (SELECT %5$s FROM latest AS event)),
+        carried AS MATERIALIZED (
+            SELECT * FROM tried JOIN (
+                SELECT entity, n, sum(value) OVER (PARTITION BY entity ORDER BY at DESC, n NULLS LAST) AS older
+                  FROM (SELECT entity, since, n, 0 FROM tried UNION ALL
+                        SELECT entity, at, NULL, value FROM older WHERE counts AND NOT is_reset) u (entity, at, n, value)) o USING (entity, n)),
+        replay (entity, n, refused, is_reset, times, totals) AS (
+            SELECT DISTINCT entity, 0::bigint, false, false, '{}'::timestamptz[], '{0}'::numeric[] FROM tried
+             UNION ALL
+            SELECT r.entity, r.n, v.refused, p.is_reset OR (r.restarts AND NOT v.refused),
+                   CASE WHEN v.refused THEN p.times WHEN r.restarts THEN '{}' WHEN r.counts THEN p.times || r.at ELSE p.times END,
+                   CASE WHEN v.refused THEN p.totals WHEN r.restarts THEN '{0}' WHEN r.counts THEN p.totals || t.total ELSE p.totals END
+              FROM replay p JOIN carried r ON (r.entity, r.n) = (p.entity, p.n + 1),
+                   LATERAL (SELECT p.totals[cardinality(p.totals)] + COALESCE(r.value, 0)) t (total),
+                   LATERAL (SELECT r.is_judged AND risk_alert.over_limit(
+                                t.total - p.totals[width_bucket(r.since, p.times) + 1] + CASE WHEN p.is_reset THEN 0 ELSE r.older END,
+                                r.maximum, r.passes, r.adds, r.complete) IS TRUE OFFSET 0) v (refused))
+        SELECT to_jsonb(count(*) FILTER (WHERE refused)) FROM replay$query$,
+        risk_alert_internal._qualified(s.relation), s.event_time,
+        'event.' || array_to_string(risk_alert_internal._event_order(s, ''), ', event.'),
+        'event.' || array_to_string(risk_alert_internal._event_order(s, ' DESC'), ', event.'),
+        (SELECT string_agg(format('event.%I', k), ', ') FROM unnest(s.key) k),
+        risk_alert_internal._with_references(s, 'event', format(
+            'hash_record_extended(ROW(%s), 0) AS entity, CASE WHEN %s THEN (%s)::numeric END AS value, %s AS counts, (%s) IS TRUE AS restarts, '
+            '(%s) IS NOT TRUE AS is_judged, %s AS maximum, %s AS adds, %s AS complete, %2$s AS passes',
+            COALESCE(f.entity_sql, risk_alert_internal._column_list(NULLIF(f.entity, '{}')), 'true'), l.filter, COALESCE(f.value, '1'),
+            COALESCE(f.filter, 'true'), COALESCE(risk_alert_internal._restart_condition((risk_alert_internal._without_drafts(f)).since), 'false'),
+            concat_ws(' OR ', 'false', c.takes_no_room, '(' || o.forced || ')'), l.maximum, l.adds, l.complete), NULL),
+        CASE WHEN f.since ^@ 'payment in ' THEN format('event.%I', s.event_time) ELSE (risk_alert_internal._window_bounds(s, f)).since END)
+      FROM risk_alert_internal._limits l LEFT JOIN risk_alert.stream_option o USING (stream_id), risk_alert_internal._state_conditions(s.stream_id) c
+     WHERE (l.stream_id, l.name) = (s.stream_id, f.name::text)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._replay_query(risk_alert.stream, risk_alert.feature) IS
+    'internal: a query that counts how many of the latest rows a limit would have refused';
+
+-- Builds the queries that try a limit on the latest rows.  The "survey" also collects the values of a currency column that
 -- the limit ignores, and those of the entity.
-CREATE FUNCTION risk_alert_internal._trial_query(stream_name text, limit_name text) RETURNS text
+CREATE FUNCTION risk_alert_internal._trial_query(stream_name text, limit_name text, OUT survey text, OUT replay text)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -61,10 +115,10 @@ BEGIN
      WHERE a.attrelid = s.relation AND quote_ident(a.attname) = ANY (string_to_array(l.entity, ', '));
 
     IF risk_alert_internal._references_call_users(s.stream_id) THEN
-        RETURN NULL;
+        RETURN;
     END IF;
-    RETURN format(
-        'SELECT jsonb_build_object(''rows'', count(*), ''since'', min(event.%1$I)::timestamptz, '
+    SELECT format(
+        'SELECT jsonb_build_object(''rows'', count(*), '
         '  ''filtered'', count(*) FILTER (WHERE l.passes IS NOT TRUE), ''negative'', count(*) FILTER (WHERE l.passes AND l.amount < 0), '
         '  ''counted'', count(*) FILTER (WHERE l.counts), ''column'', %4$L, '
         '  ''texts'', jsonb_agg(jsonb_build_object(%5$s)) FILTER (WHERE l.counts), '
@@ -74,11 +128,11 @@ BEGIN
         risk_alert_internal._with_references(
             s, 'event', format('%s AS passes, %s AS amount, %s AS counts, (%s)::text AS currency', COALESCE(l.filter, 'true'),
                                COALESCE(l.amount, '1'), COALESCE(f.filter, 'true'), COALESCE(currency, 'NULL')), NULL), currency,
-        texts)
+        texts), risk_alert_internal._replay_query(s, f) INTO survey, replay
       FROM risk_alert.feature f WHERE (f.stream_id, f.name::text) = (s.stream_id, limit_name);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._trial_query(text, text) IS 'internal: a query that counts what a limit makes of the latest rows';
+COMMENT ON FUNCTION risk_alert_internal._trial_query(text, text) IS 'internal: queries that count what a limit makes of the latest rows';
 
 -- Refuses a new limit that would not do what it is meant for, whatever its status: nothing tries it again when it
 -- is made active.  The hint runs the statement "first", if any, and creates the limit with these "changes".
@@ -112,10 +166,10 @@ CREATE FUNCTION risk_alert_internal._try_limit(stream text, limit_name text, OUT
     SET jit = off
 AS $$
 DECLARE
-    found_rows CONSTANT jsonb := risk_alert_internal._query_within(risk_alert_internal._trial_query(stream, limit_name), 800);
+    queries CONSTANT record := risk_alert_internal._trial_query(stream, limit_name);
+    found_rows CONSTANT jsonb := risk_alert_internal._query_within(queries.survey, 800);
     l risk_alert.limits;
     t record;
-    refused jsonb;
     part record;
 BEGIN
     SELECT * INTO l FROM risk_alert.limits v WHERE (v.stream, v.name) = (_try_limit.stream, limit_name);
@@ -126,10 +180,10 @@ BEGIN
        FROM risk_alert.streams s
       WHERE s.stream = l.stream AND risk_alert_internal._has_local_default(risk_alert_internal._table_of(s.stream), s.event_time);
     SELECT * INTO t FROM jsonb_to_record(COALESCE(found_rows, '{}'))
-        x (rows bigint, since timestamptz, filtered bigint, negative bigint, counted bigint, "column" text, currencies text[]);
+        x (rows bigint, filtered bigint, negative bigint, counted bigint, "column" text, currencies text[]);
     IF t.rows IS NULL THEN
         RAISE NOTICE 'limit "%" could not be tried on the latest rows', limit_name
-            USING DETAIL = 'That takes SELECT on its tables, and on a large one an index on the event time.',
+            USING DETAIL = 'That takes the right to read its tables, and on a large one an index on the event time.',
                   HINT = format('SELECT * FROM risk_alert.backtest(%L, now() - interval ''1 day'')', stream);
     END IF;
     IF (t.rows > 0) IS NOT TRUE THEN
@@ -167,10 +221,9 @@ BEGIN
     END LOOP;
     passing := t.rows - t.filtered;
     filtered := t.filtered;
-    refused := risk_alert_internal._query_within(format(
-        'SELECT to_jsonb(b.fired) FROM risk_alert.backtest(%L, %L) b WHERE b.rule = %L', stream, t.since, limit_name), 1000);
     RAISE NOTICE 'limit "%" counts % of the latest % rows, and leaves out %', limit_name, t.counted, t.rows, t.rows - t.counted
-        USING DETAIL = COALESCE('It would have refused ' || (refused #>> '{}') || '.', 'A backtest can tell how many it would have refused.');
+        USING DETAIL = COALESCE('It would have refused ' || risk_alert_internal._query_within(queries.replay, 1000)::text || '.',
+                                'How many it would have refused could not be counted within a second.');
     IF passing = 0 THEN
         RAISE WARNING 'the filter of limit "%" matches none of these rows', limit_name
             USING HINT = 'Correct it with risk_alert.alter_limit().';
