@@ -183,7 +183,7 @@ SELECT count(*) > 0 FROM risk_alert.install_pack('packed', 'card_payments', '{"c
 INSERT INTO packed SELECT n, 1, 20, CASE WHEN n > 2 THEN 'draft' END, now() FROM generate_series(1, 50) n;
 SELECT risk_alert.drain();
 SELECT max(f.value::numeric) FROM risk_alert.risk_assess('packed', '{"card": 1, "amount": 20}') a, jsonb_each_text(a.features) f
-  JOIN risk_alert.features d ON (d.stream, d.feature, d.aggregate) = ('packed', f.key, 'count(*)');
+  JOIN risk_alert.features d ON (d.stream, d.feature, d.aggregate) = ('packed', f.key, 'sum(1)');
 SELECT risk_alert.unwatch('packed');
 DROP TABLE packed;
 RESET client_min_messages;
