@@ -114,7 +114,7 @@ function Console({ user, database }: Session) {
   const path = usePath();
   const rights = useRoute('rights');
   const roles = rights.data?.rows[0];
-  const streams = useRoute('streams', {}, { poll: 60_000 });
+  const streams = useRoute('streams');
   const nodes = useRoute('cluster');
   const viewer = useMemo(
     () =>

@@ -1,4 +1,4 @@
-// Keeps alerts up to date with the server's event stream.
+// Refreshes the queue as soon as the server's event stream reports a change.  All else is polled; see queries.ts.
 
 import { useEffect, useState } from 'react';
 import { refreshSession } from './client';

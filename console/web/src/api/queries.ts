@@ -1,6 +1,12 @@
 // Cached results of routes, for components.
 
-import { keepPreviousData, QueryClient, useQuery, type UseQueryResult } from '@tanstack/react-query';
+import {
+  type Query as Cached,
+  keepPreviousData,
+  QueryClient,
+  useQuery,
+  type UseQueryResult,
+} from '@tanstack/react-query';
 import { useState } from 'react';
 import { type ApiError, call, callSlow, type Params, type Result } from './client';
 import type { Route, Rows } from './rows';
@@ -13,13 +19,36 @@ declare module '@tanstack/react-query' {
 
 export type Query<Row = unknown> = UseQueryResult<Result<Row>>;
 
+const LIVE_MS = 5_000;
+
+/** These routes are not read again by themselves: they serve a form, or answer a question that the user has asked. */
+const SNAPSHOTS =
+  /^(slow,(?!figures)|explain_|pack|table|(list|version|proposal)_diff|check_condition|column_values|file_rows|linked_entities|list_entries|search|stream_rules|vocabulary)/;
+
+const startedAt = new WeakMap<object, number>();
+
+/**
+ * Returns when to read a result again while it is in view.  Most changes send no notification, such as a payment, a
+ * block, or anything on another node.  A slow statement is repeated less often, and a list of several pages not at all.
+ */
+function liveInterval(query: Pick<Cached, 'queryKey'> & { state: { data: unknown; dataUpdatedAt: number } }) {
+  const data = query.state.data as { pages?: unknown[] } | undefined;
+
+  if (!data || (data.pages?.length ?? 1) > 1 || SNAPSHOTS.test(query.queryKey.slice(0, 2).join())) return false;
+  return Math.max(LIVE_MS, 10 * (query.state.dataUpdatedAt - (startedAt.get(query) ?? Infinity)));
+}
+
 export const cache = new QueryClient({
   // A database on the same machine is reachable even if the browser believes that it is offline.
-  defaultOptions: { queries: { retry: false, staleTime: 5_000, networkMode: 'always' } },
+  defaultOptions: { queries: { retry: false, staleTime: 5_000, networkMode: 'always', refetchInterval: liveInterval } },
+});
+
+cache.getQueryCache().subscribe((event) => {
+  if (event.type === 'updated' && event.action.type === 'fetch') startedAt.set(event.query, Date.now());
 });
 
 interface Options {
-  /** Milliseconds between automatic refreshes */
+  /** Milliseconds between refreshes, in place of liveInterval() */
   poll?: number;
   /** Show the previous result while the one for new parameters loads */
   keep?: boolean;
@@ -31,7 +60,7 @@ export function useRoute<R extends Route>(route: R, params: Params | null = {}, 
     queryKey: [route, params],
     queryFn: ({ signal }) => call(route, params ?? {}, signal),
     enabled: params !== null,
-    refetchInterval: options.poll,
+    refetchInterval: options.poll ?? liveInterval,
     placeholderData: options.keep ? keepPreviousData : undefined,
   });
 }

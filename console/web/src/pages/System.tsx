@@ -13,8 +13,6 @@ import { Table } from '../ui/Table';
 import { perform, toastError } from '../ui/toast';
 import { Ago, Badge, Status, Time } from '../ui/values';
 
-const POLL = { poll: 5_000 };
-
 function Findings({ rows }: { rows: Finding[] }) {
   const passed = rows.filter((row) => row.level === 'ok');
   const show = (findings: Finding[]) =>
@@ -77,7 +75,7 @@ function Health() {
 
 function Streams() {
   const { cluster } = useViewer();
-  const streams = useRoute('stream_status', {}, POLL);
+  const streams = useRoute('stream_status');
 
   return (
     <Panel title="Streams" sql={[streams]}>
@@ -120,7 +118,7 @@ function Streams() {
 }
 
 function Nodes() {
-  const nodes = useRoute('nodes', {}, POLL);
+  const nodes = useRoute('nodes');
 
   return (
     <Panel title="Nodes" sql={[nodes]}>
@@ -154,9 +152,9 @@ function Nodes() {
 function Deliveries() {
   const viewer = useViewer();
   const denied = cannotConfigure(viewer);
-  const destinations = useRoute('destinations', {}, POLL);
+  const destinations = useRoute('destinations');
   const failing = destinations.data?.rows.some((row) => row.state !== 'ok' || row.failed !== '0');
-  const failures = useRoute('failed_deliveries', failing ? {} : null, { poll: 15_000 });
+  const failures = useRoute('failed_deliveries', failing ? {} : null);
   const retry = (destination: string) =>
     perform(
       'retry_deliveries',

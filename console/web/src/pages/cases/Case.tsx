@@ -150,7 +150,7 @@ function Alerts({ shown, source }: { shown: CaseDetails; source: Query }) {
 }
 
 export function CasePage({ id }: { id: string }) {
-  const query = useRoute('case_details', { case_id: id }, { poll: 5_000 });
+  const query = useRoute('case_details', { case_id: id });
   const shown = query.data?.rows[0]?.details;
   const note = useNote(`case ${id}`);
 

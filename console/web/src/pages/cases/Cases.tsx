@@ -17,7 +17,7 @@ const STATES = { open: 'Open', mine: 'Mine', closed: 'Closed', held: 'Legal hold
 
 export function CasesPage() {
   const { state = 'open', search = '', before } = useParams();
-  const cases = useRoute('cases', { state, search, before, max_rows: PAGE_ROWS }, { poll: 10_000 });
+  const cases = useRoute('cases', { state, search, before, max_rows: PAGE_ROWS });
 
   return (
     <Page

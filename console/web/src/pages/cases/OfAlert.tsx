@@ -14,7 +14,7 @@ import { perform } from '../../ui/toast';
 import { CASE_ROUTES, CaseState, caseUrl, PAGE_ROWS, subjectText } from './parts';
 
 export function CasesOfAlert({ alert: { alert_id } }: { alert: Alert }) {
-  const cases = useRoute('alert_cases', { alert_id }, { poll: 15_000 });
+  const cases = useRoute('alert_cases', { alert_id });
 
   return (
     <OptionalPanel title="Cases" of={cases}>

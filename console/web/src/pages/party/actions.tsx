@@ -103,7 +103,7 @@ function Pending({ of }: { of: PartyAction }) {
 }
 
 export function PendingActions() {
-  const pending = useRoute('pending_actions', {}, { poll: 15_000 });
+  const pending = useRoute('pending_actions');
 
   if (pending.error) return <Failure error={pending.error} retry={pending.refetch} />;
   return (

@@ -35,8 +35,8 @@ function Freshness({ of: { is_late, is_old, stale_after, unchanged_after } }: { 
 }
 
 function Lists() {
-  const lists = useRoute('sanctions_lists', {}, { poll: 30_000 });
-  const loads = useRoute('audit_log', { of_kind: 'sanctions', max_rows: 20 }, { poll: 30_000 });
+  const lists = useRoute('sanctions_lists');
+  const loads = useRoute('audit_log', { of_kind: 'sanctions', max_rows: 20 });
 
   return (
     <>
@@ -171,7 +171,7 @@ function Origin({ of: { alert_id, refused_id, stream } }: { of: Clearance }) {
 
 function Clearances() {
   const { state, search = '', before } = useParams();
-  const query = useRoute('clearances', { state, search, before, max_rows: PAGE_ROWS }, { keep: true, poll: 30_000 });
+  const query = useRoute('clearances', { state, search, before, max_rows: PAGE_ROWS }, { keep: true });
   const last = query.data?.rows[PAGE_ROWS - 1];
   const filter = (name: string) => (value: string) => setParams({ [name]: value, before: null }, true);
   const states = Object.entries(CLEARANCE_STATES).map(([key, [text]]) => [key, text] as const);
