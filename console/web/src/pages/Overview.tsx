@@ -8,6 +8,7 @@ import { cannotRead, useViewer } from '../api/viewer';
 import {
   addDays,
   count,
+  dateText,
   daysUntil,
   decimal,
   intervalSpan,
@@ -15,6 +16,7 @@ import {
   money,
   NONE,
   percent,
+  plural,
   ratio,
   smallPercent,
 } from '../lib/format';
@@ -29,8 +31,6 @@ import { Delta } from '../ui/values';
 import { FATES } from './events/values';
 import { NoScreen } from './setup/refusals';
 import { PeriodFields, usePeriodUntil } from './workbench/Backtest';
-
-const POLL = { poll: 60_000 };
 
 /** A longer period has its figures, but no charts. */
 const MAX_CHART_DAYS = 400;
@@ -181,7 +181,7 @@ function Payments({ stream, now, before, days, marks }: PeriodProps & { stream?:
       title="Payments"
       note={marks.length > 0 && 'dashed lines are changes of the rules'}
       sql={[figures.query, earlier.query]}
-      tools={<Running of={[figures, earlier]} />}
+      tools={<Running of={[figures, earlier].filter(({ query }) => !query.data || query.isPlaceholderData)} />}
     >
       {stream && <NoScreen stream={stream} />}
       <SlowRows of={figures}>
@@ -221,7 +221,7 @@ function Payments({ stream, now, before, days, marks }: PeriodProps & { stream?:
 }
 
 function Alerts({ now, before, days, marks }: PeriodProps) {
-  const alerts = useRoute('daily_alerts', now, POLL);
+  const alerts = useRoute('daily_alerts', now);
   const [earlier] = useRoute('daily_alerts', before).data?.rows ?? [];
   const undecided = (row: AlertDay) => Number(row.alerts) - Number(row.true_positives) - Number(row.false_positives);
 
@@ -252,7 +252,7 @@ function Alerts({ now, before, days, marks }: PeriodProps) {
 }
 
 function Backlog({ stream }: { stream?: Stream }) {
-  const backlog = useRoute('backlog', { stream: stream?.stream }, POLL);
+  const backlog = useRoute('backlog', { stream: stream?.stream });
 
   return (
     <Panel title="Backlog" note="now" sql={[backlog]}>
@@ -309,7 +309,7 @@ function Overview({ stream, today }: { stream?: Stream; today: string }) {
   const now = { stream: stream?.stream, ...period.params };
   const before = { ...now, from_time: addDays(period.first, -period.days), to_time: period.first };
   const days = period.days > MAX_CHART_DAYS ? [] : daysUntil(period.last, period.days);
-  const analysts = useRoute('analyst_activity', now, POLL);
+  const analysts = useRoute('analyst_activity', now);
   const versions = useRoute('versions', stream ? { stream: stream.stream } : null);
 
   // The latest version of each day
@@ -320,7 +320,7 @@ function Overview({ stream, today }: { stream?: Stream; today: string }) {
   return (
     <Page
       title="Overview"
-      about={`${stream?.stream ?? 'All streams'} · ${period.first} to ${period.last}, against the ${period.days} days before`}
+      about={`${stream?.stream ?? 'All streams'} · ${dateText(period.first)} to ${dateText(period.last)}, against the ${plural(period.days, 'day')} before`}
       tools={
         <>
           {streams.length > 1 && (

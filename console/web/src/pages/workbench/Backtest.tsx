@@ -1,5 +1,6 @@
 // The present rules against changed ones, for the workbench and for approvals.
 
+import { useState } from 'react';
 import type { SlowQuery } from '../../api/queries';
 import type { Comparison, Num, Proposal, Stream } from '../../api/rows';
 import {
@@ -50,19 +51,26 @@ export function proposedPeriod(proposal: Proposal, stream: Stream): Period | und
   return { first, last, days: first ? Math.max(daysBetween(first, last), 0) : 0, params: { from_time, to_time } };
 }
 
+/** The fields show the period of the figures, except while a day is incomplete.  A day beyond the other takes it along. */
 export function PeriodFields({ period, of = 'backtest' }: { period: Period; of?: string }) {
+  // `before` is the period before the typing began, since the days on the way to the wanted one can be far from it.
+  const [typed, setTyped] = useState<{ name: string; text: string; before: Period }>();
+
+  function change(name: 'from' | 'to', text: string) {
+    const before = typed?.name === name ? typed.before : period;
+    const days = { from: before.first, to: before.last, [name]: text };
+
+    setTyped({ name, text, before });
+    if (isDay(text)) setParams(days.from > days.to ? { from: text, to: text } : days, true);
+  }
+
   const field = (name: 'from' | 'to', label: string, day: string) => (
     <input
       type="date"
       aria-label={label}
-      defaultValue={day}
-      max={name === 'from' ? period.last : undefined}
-      onChange={({ target }) => {
-        if (isDay(target.value)) setParams({ from: period.first, to: period.last, [name]: target.value }, true);
-      }}
-      onBlur={({ target }) => {
-        target.value = day;
-      }}
+      value={typed?.name === name && !isDay(typed.text) ? typed.text : day}
+      onChange={({ target }) => change(name, target.value)}
+      onBlur={() => setTyped(undefined)}
     />
   );
 
