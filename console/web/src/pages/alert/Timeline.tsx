@@ -29,12 +29,23 @@ function kindOfEvent(event: EntityEvent, names: OutcomeNames, current?: string):
   return event.outcome && event.outcome !== 'inconclusive' ? names[event.outcome] : 'Alert';
 }
 
-const tickFormat = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' });
+const DAY_MS = 86_400_000;
 
 function tick(time: number): string {
   const date = new Date(time);
+  const year = date.getMonth() === 0 && date.getDate() === 1 ? 'numeric' : undefined;
 
-  return date.getHours() + date.getMinutes() === 0 ? tickFormat.format(date) : date.toTimeString().slice(0, 5);
+  if (date.getHours() + date.getMinutes() > 0) return date.toTimeString().slice(0, 5);
+  return date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short', year });
+}
+
+/** Returns the axis for these times.  The library would surround a single one with years. */
+function rangeOf(times: number[], dated: boolean) {
+  const [first, last] = [Math.min(...times), Math.max(...times)];
+  const minInterval = dated ? DAY_MS : 60_000;
+  const margin = first === last ? DAY_MS : Math.max(0.03 * (last - first), minInterval);
+
+  return { min: first - margin, max: last + margin, minInterval };
 }
 
 /** Plots the events' amounts, or their scores if the stream has no amount or the viewer may not read it. */
@@ -86,8 +97,7 @@ export function Timeline({
         },
         xAxis: {
           type: 'time',
-          minInterval: stream.dated ? 86_400_000 : undefined,
-          boundaryGap: ['2%', '3%'],
+          ...rangeOf(events.map((event) => placeOf(event.event_time)).filter(Number.isFinite), stream.dated),
           ...axis(palette, tick, false),
         },
         yAxis: { type: 'value', ...axis(palette, compact, true) },

@@ -17,6 +17,9 @@ const MARKS = {
 /** With more entities, only the remarkable ones have labels. */
 const MAX_LABELLED = 30;
 
+/** A longer label has only the value, which would be cut off otherwise. */
+const MAX_NAME = 20;
+
 const markOf = ({ is_hub, frauds, alerts }: LinkedEntity) =>
   MARKS[is_hub ? 'hub' : Number(frauds) > 0 ? 'fraud' : Number(alerts) > 0 ? 'alert' : 'plain'];
 
@@ -47,9 +50,9 @@ export function Picture({ graph, ring, nameOf, onPick }: Props) {
   const { nodes, edges } = graph;
   const isNarrow = matchMedia('(max-width: 900px)').matches;
 
-  // The layout is wider than high, so a narrow screen gets it turned by a quarter.
+  // The layout is wider than high, so a narrow screen gets it turned by a quarter.  A wide one is stretched for labels.
   const places = useMemo(
-    () => layOut(graph, ring).map(({ x, y }) => (isNarrow ? { x: -y, y: x } : { x, y })),
+    () => layOut(graph, ring).map(({ x, y }) => (isNarrow ? { x: -y, y: 1.5 * x } : { x: 1.7 * x, y })),
     [graph, ring, isNarrow],
   );
   const legend = Object.values(MARKS)
@@ -65,8 +68,8 @@ export function Picture({ graph, ring, nameOf, onPick }: Props) {
         layout: 'none',
         roam: true,
         preserveAspect: true,
-        left: isNarrow ? 20 : 60,
-        right: isNarrow ? 20 : 60,
+        left: isNarrow ? 36 : 60,
+        right: isNarrow ? 36 : 60,
         top: 24,
         bottom: 36,
         emphasis: { focus: 'adjacency', label: { show: true } },
@@ -77,18 +80,20 @@ export function Picture({ graph, ring, nameOf, onPick }: Props) {
           const isKey = isStart || ring?.includes(node) === true;
           const name = nameOf(node);
 
+          // Of two labels that would overlap, that of the larger symbol stays.
           return {
             ...places[at],
             id: idOf(node),
             text: `${name}\n${describeNode(node)}`,
             symbol: mark.symbol,
-            symbolSize: (mark.size + (isKey ? 6 : 0)) * (isNarrow ? 0.7 : 1),
+            symbolSize: (isStart ? 30 : mark.size + (isKey ? 6 : 0)) * (isNarrow ? 0.7 : 1),
             itemStyle: { color: palette(mark.colour), borderColor: palette('text'), borderWidth: isStart ? 2.5 : 0 },
             label: {
               show: isKey || mark !== MARKS.plain || nodes.length <= MAX_LABELLED,
-              formatter: () => name,
+              formatter: () => (isNarrow || name.length > MAX_NAME ? node.value : name),
               position: 'bottom',
-              width: 130,
+              width: isNarrow ? 70 : 116,
+              minMargin: 4,
               overflow: 'truncate',
               color: palette(isKey ? 'text' : 'muted'),
               fontWeight: isKey ? 600 : 400,

@@ -137,7 +137,7 @@ export function layOut({ nodes, edges }: Graph, ring: LinkedEntity[] = []): { x:
     .force('apart', forceManyBody().strength(-260))
     .force(
       'room',
-      forceCollide((_, at) => (at < points.length ? 22 : radius)),
+      forceCollide((_, at) => (at < points.length ? 38 : radius)),
     )
     .force('x', forceX().strength(0.04))
     .force('y', forceY().strength(0.08))
