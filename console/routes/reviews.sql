@@ -18,6 +18,11 @@ FROM risk_alert.on_all_nodes(format(
                                 approvals int, first_approver text, total bigint, place bigint)
 ORDER BY w.deadline, w.event_key LIMIT $3::int;
 
+-- The built-in rule also finds a blocked party in a referenced row, such as the holder of the card.
+-- route: read payment_blocks(stream, event)
+SELECT r ->> 'text' AS reason FROM risk_alert.risk_assess($1::text, $2::jsonb) a, jsonb_array_elements(a.reasons) r
+WHERE r ->> 'rule' = 'blocked_party';
+
 -- route: write next_review(stream)
 SELECT stream, event_key, alert_id FROM risk_alert.next_review($1);
 

@@ -58,7 +58,7 @@ const KEYS = [
   ['G', 'Resolve as genuine or not a hit'],
   ['I', 'Resolve as inconclusive'],
   ['S', 'Skip the payment, or snooze'],
-  ['U', 'Undo the last resolution'],
+  ['U', 'Undo the resolution just made'],
   ['A', 'Assign'],
   ['C', 'Write a note'],
   ['L', 'Put on a list'],
@@ -144,7 +144,7 @@ export function TopBar() {
   const connected = useLiveUpdates();
   const here = usePath().replace(/(.)\/.*/, '$1');
   const section = SECTIONS.find(({ pages, also }) => also.includes(here) || pages.some(([path]) => path === here));
-  const proposals = useRoute('open_proposals', {}, { poll: 30_000 }).data?.rows[0]?.proposals ?? '0';
+  const proposals = useRoute('open_proposals').data?.rows[0]?.proposals ?? '0';
   const roles = (['analyst', 'admin', 'reader'] as const).filter((role) => viewer[role]).join(', ');
 
   return (

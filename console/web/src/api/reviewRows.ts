@@ -41,6 +41,7 @@ export interface LinkedEntity {
 export interface ReviewRows {
   waiting_payments: Payment & { alert_id: Num | null; entity: string | null; claimed_by: string | null; waiting: Num };
   next_review: Pick<Payment, 'stream' | 'event_key'> & { alert_id: Num | null };
+  payment_blocks: { reason: string };
   claim_review: { holder: string | null };
   release_review: unknown;
   skip_review: unknown;

@@ -17,7 +17,7 @@ export const currentToast = new Store<Toast | null>(null);
 /** The statements of the latest actions, oldest first */
 export const actionLog = new Store<string[]>([]);
 
-/** What the key U does, the latest action last */
+/** What the key U does, the latest action last.  An action that cannot be undone ends what came before it. */
 export const undoStack = new Store<(() => Promise<void>)[]>([]);
 
 /** How many undos are under way.  The page still shows the next alert then, not the one that comes back. */
@@ -48,6 +48,7 @@ export async function perform<R extends Route>(
   affected: Route[],
   describe: (row: Rows[R] | undefined) => string,
 ): Promise<Rows[R] | undefined> {
+  undoStack.set([]);
   try {
     const { rows, notices, sql } = await write(route, params);
 

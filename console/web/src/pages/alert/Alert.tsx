@@ -14,7 +14,7 @@ import { AlertState, Badge, Due, EventTime, Severity, Time } from '../../ui/valu
 import { CasesOfAlert } from '../cases/OfAlert';
 import { EventList } from '../events/EventList';
 import { Values } from '../events/values';
-import { useOpenPayment, waitingOf } from '../reviews/verdict';
+import { useObjections, useOpenPayment } from '../reviews/verdict';
 import { ReviewsOfAlert } from '../reviews/Waiting';
 import { NoScreen } from '../setup/refusals';
 import { Actions } from './Actions';
@@ -22,7 +22,7 @@ import { History } from './History';
 import { Hits } from './Hits';
 import { useNote } from './note';
 import type { Resolution } from './resolve';
-import { hasRefusal, shownEvent, type Subject, subjectsOf } from './subjects';
+import { hasRefusal, readable, shownEvent, type Subject, subjectsOf } from './subjects';
 import { AlertTable, Snoozes, Timeline } from './Timeline';
 import { Why } from './Why';
 
@@ -92,10 +92,9 @@ function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: 
   const features = Object.entries(alert.features ?? {}).sort(([a], [b]) => a.localeCompare(b));
   const show = ({ column_name, type, value }: Cell) => {
     if (value === null) return <span className="muted">NULL</span>;
-    if (type === 'timestamp with time zone') return <Time at={value} seconds />;
-    if (column_name === stream?.event_time && type.endsWith('without time zone')) return `${value} UTC`;
+    if (/^timestamp.* with time zone$/.test(type)) return <Time at={value} seconds />;
 
-    const text = type === 'boolean' ? String(value === 't') : value;
+    const text = type === 'boolean' ? String(value === 't') : /^(date|timestamp)/.test(type) ? readable(value) : value;
 
     return stream?.entity_columns.includes(column_name) ? (
       <Link to={entityUrl(alert.stream, column_name, value)}>{text}</Link>
@@ -142,7 +141,7 @@ function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: 
             {features.map(([name, value]) => (
               <div key={name}>
                 <dt>{name}</dt>
-                <dd title={jsonText(value)}>{shorten(jsonText(value))}</dd>
+                <dd title={jsonText(value)}>{readable(shorten(jsonText(value)))}</dd>
               </div>
             ))}
           </dl>
@@ -253,8 +252,11 @@ function Details({
       string | null | undefined;
   const subjects = subjectsOf(alert, stream, row.data?.rows);
   const cells = row.data?.rows.flatMap(({ column_name: column, value }) => (value === null ? [] : [{ column, value }]));
+  const values = cells?.length ? cells : subjects;
+  const known = row.isLoading ? undefined : Object.fromEntries(values.map(({ column, value }) => [column, value]));
+  const objections = useObjections(alert, payment, (isOther && found?.event) || known);
   const events = alert.event_list ?? [];
-  const others = useRoute('alert_item', cluster ? { alert_id: alert.alert_id } : null, { poll: 5_000 });
+  const others = useRoute('alert_item', cluster ? { alert_id: alert.alert_id } : null);
   const note = useNote(alert.alert_id);
   const [subject] = stream?.readable ? subjects : [];
   const links = subject && linksUrl(alert.stream, subject.column, subject.value, alert.event_time);
@@ -274,15 +276,20 @@ function Details({
             }
           }
         />
+        {objections.texts.length > 0 && (
+          <Callout tone="warning">
+            <strong>{objections.texts.join(' ')}</strong>
+          </Callout>
+        )}
         <Actions
           alert={alert}
           events={[alert, ...(others.data?.rows ?? [])].reduce((sum, part) => sum + Number(part.events), 0)}
-          values={cells?.length ? cells : subjects}
+          values={values}
           note={note}
           hasSelection={hasSelection}
           onUndone={onUndone}
           onNext={onNext}
-          isLoading={row.isLoading || other.isLoading}
+          isLoading={row.isLoading || other.isLoading || objections.isLoading}
           onResolved={() => {
             note.sent();
             onResolved?.();
@@ -376,15 +383,7 @@ function Details({
 }
 
 export function AlertView({ id, ...fromQueue }: { id: string } & FromQueue) {
-  const { cluster } = useViewer();
-  const known = useRoute('alert', { alert_id: id }).data?.rows[0]?.alert;
-
-  // No notification says that another node's alert, or a waiting payment, has changed.
-  const query = useRoute(
-    'alert',
-    { alert_id: id },
-    { poll: cluster || waitingOf(known ?? {}).length > 0 ? 5_000 : undefined },
-  );
+  const query = useRoute('alert', { alert_id: id });
 
   return (
     <Rows of={query}>

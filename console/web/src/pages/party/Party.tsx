@@ -5,7 +5,7 @@ import type { Party, PartyAction } from '../../api/partyRows';
 import { useRoute } from '../../api/queries';
 import type { EntityEvent, Stream } from '../../api/rows';
 import { cannotRead, cannotWork, useViewer } from '../../api/viewer';
-import { intervalText, jsonText, plural, shorten } from '../../lib/format';
+import { capitalise, intervalText, jsonText, plural, shorten } from '../../lib/format';
 import { changedUrl, entityUrl, Link, url, useParams } from '../../lib/router';
 import { Button, Tabs } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
@@ -14,6 +14,7 @@ import { Page, WithStream } from '../../ui/Page';
 import { OptionalPanel, Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { Badge, Time } from '../../ui/values';
+import { readable } from '../alert/subjects';
 import { AlertTable, Snoozes, Timeline } from '../alert/Timeline';
 import { AddToCase } from '../cases/OfAlert';
 import { Values } from '../events/values';
@@ -160,7 +161,7 @@ function Activity({ stream, column, value }: Props) {
                       {feature.feature}
                       {feature.include_current && <small> with that event</small>}
                     </dt>
-                    <dd>{shorten(feature.value ?? 'NULL')}</dd>
+                    <dd>{readable(shorten(feature.value ?? 'NULL'))}</dd>
                   </div>
                 ))}
               </dl>
@@ -193,17 +194,30 @@ function Details(props: Props) {
   const { stream, column, value } = props;
   const party: Party = { kind: kindOf(stream, column), value };
   const showsLinks = useParams().tab === 'links';
-  const standing = useRoute('party_actions', { ...party, limits: [] }).data?.rows.find(
+  const actions = useRoute('party_actions', { ...party, limits: [] });
+  const standing = actions.data?.rows.find(
     ({ action, state }) => state === 'active' && (action === 'block' || action === 'trust'),
   );
+  const pending = actions.data?.rows.filter(({ state }) => state === 'pending') ?? [];
 
   return (
     <Page
       title={`${party.kind} ${value}`}
-      about={standing && <Standing of={standing} />}
+      about={
+        (standing ?? pending[0]) && (
+          <>
+            {standing && <Standing of={standing} />}{' '}
+            {pending.map(({ action_id, action }) => (
+              <Badge key={action_id} tone="warn">
+                {capitalise(action)} awaits approval
+              </Badge>
+            ))}
+          </>
+        )
+      }
       tools={
         <>
-          <StandingButtons party={party} standing={standing} />
+          {!actions.isPending && <StandingButtons party={party} standing={standing} pending={pending} />}
           <Button
             denied={cannotWork(viewer)}
             onPress={() => openDialog(<AddToCase subjects={[party]} title={`${party.kind} ${value}`} />)}

@@ -91,13 +91,25 @@ export function OverrideLimit({ limit: { stream, name, entity, maximum, overridd
   );
 }
 
-export function StandingButtons({ party, standing }: { party: Party; standing?: PartyAction }) {
+export function StandingButtons({
+  party,
+  standing,
+  pending,
+}: {
+  party: Party;
+  standing?: PartyAction;
+  pending: PartyAction[];
+}) {
   const denied = cannotWork(useViewer());
   const name = `${party.kind} ${party.value}`;
+  const requested = (route: Props['route']) =>
+    pending
+      .filter(({ action }) => route === `${action}_party`)
+      .map(({ made_by }) => `${made_by} has requested this already. It waits under Rules, Approvals.`)[0];
   const button = (submit: string, effect: string, action: Pick<Props, 'route' | 'done' | 'duration'>) => (
     <Button
       look={action.route === 'block_party' ? 'danger' : undefined}
-      denied={denied}
+      denied={denied ?? requested(action.route)}
       onPress={() =>
         openDialog(
           <ActionDialog title={`${submit} ${name}`} submit={submit} params={() => party} {...action}>

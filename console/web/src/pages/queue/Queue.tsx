@@ -1,6 +1,7 @@
 // The queue on the left, and the chosen alert on the right.
 
 import { useEffect, useRef, useState } from 'react';
+import { call } from '../../api/client';
 import { useOutcomeNames } from '../../api/outcomes';
 import { prefetch, QUEUE_ROUTES, refresh, useRoute } from '../../api/queries';
 import type { Outcome, Rows } from '../../api/rows';
@@ -16,6 +17,7 @@ import { toast, toastError, write } from '../../ui/toast';
 import { AlertView } from '../alert/Alert';
 import { confirmResolveMany } from '../alert/resolve';
 import { AddToCase } from '../cases/OfAlert';
+import { claim, inTurn } from '../reviews/verdict';
 import { BarePayment, paymentParams, WaitingInQueue } from '../reviews/Waiting';
 import { Checkbox, groupByEntity, QueueRows, type Selection } from './QueueRows';
 import { QueueTools } from './QueueTools';
@@ -36,6 +38,8 @@ const POLL_MS = { cluster: 5_000, single: 30_000 };
 const MAX_SCAN = '2000';
 
 const MAX_WAITING = 200;
+
+const alertParams = (alert: string | undefined) => ({ alert, payment: undefined, of: undefined });
 
 type Counts = Rows['queue_counts'][] | undefined;
 
@@ -159,10 +163,11 @@ export function QueuePage() {
             setChecked(new Set(on ? [...checked, ...ids] : [...checked].filter((id) => !ids.includes(id)))),
         };
 
-  // If the alert has left the list, J and K go on from where it was.
-  const at = rows.findIndex((row) => row.alert_id === current);
+  // J and K go through the waiting payments, and then the alerts.  If the open one has left, they go on from its place.
+  const stops = [...payments.map(paymentParams), ...rows.map((row) => alertParams(row.alert_id))];
+  const at = openPayment ? payments.indexOf(openPayment) : stops.findIndex((stop) => current && stop.alert === current);
   const place = useRef(0);
-  const following = rows[at + 1]?.alert_id;
+  const following = rows[at + 1 - payments.length]?.alert_id;
 
   useEffect(() => {
     if (at >= 0) place.current = at;
@@ -171,21 +176,27 @@ export function QueuePage() {
     if (following && current) prefetch('alert', { alert_id: following });
   }, [following, current]);
 
+  // While one list is newer than the other, the alert of a payment that has just been decided seems to be open.
+  const isReading = waiting.isFetching || queue.query.isFetching;
   const neighbour = (step: 1 | -1) =>
-    rows[at >= 0 ? at + step : !current ? 0 : Math.min(rows.length - 1, Math.max(0, place.current + Math.min(step, 0)))]
-      ?.alert_id;
-  const open = (id: string | undefined) => setParams({ alert: id, payment: null, of: null }, true);
-  const latest = useLatest({ current, payment, neighbour, first: rows[0]?.alert_id });
+    stops[
+      at >= 0 ? at + step : !current ? 0 : Math.min(stops.length - 1, Math.max(0, place.current + Math.min(step, 0)))
+    ];
+  const open = (id: string | undefined) => setParams(alertParams(id), true);
+  const latest = useLatest({ current, payment, neighbour, first: isReading ? undefined : rows[0]?.alert_id });
 
   function move(step: 1 | -1) {
-    if (step > 0 && at >= rows.length - 5 && queue.hasMore) queue.showMore();
-    open(neighbour(step) ?? current);
+    const next = neighbour(step);
+
+    if (step > 0 && at >= stops.length - 5 && queue.hasMore) queue.showMore();
+    if (next) setParams(next, true);
+    if (next && !next.payment) claim().catch(toastError);
   }
 
   /** Claims and opens the most urgent waiting payment, unless the analyst goes elsewhere meanwhile. */
   async function takePayment(): Promise<boolean> {
     const address = location.href;
-    const [taken] = (await write('next_review', { stream: filters.stream })).rows;
+    const [taken] = (await inTurn(() => call('next_review', { stream: filters.stream }))).rows;
 
     if (taken && location.href === address) setParams(paymentParams(taken), true);
     return taken !== undefined;
@@ -212,7 +223,7 @@ export function QueuePage() {
       toast({ message: taken ? `Alert ${taken.alert_id} is yours.` : 'No unassigned alert is left.', notices, sql });
       if (taken) {
         queue.admit([taken.alert_id]);
-        setParams({ alert: taken.alert_id, payment: null, of: null });
+        setParams(alertParams(taken.alert_id));
       }
       void refresh(QUEUE_ROUTES);
     } catch (error) {
@@ -224,21 +235,17 @@ export function QueuePage() {
   function advance(from: string) {
     const now = latest.current;
 
-    if (now.current === from && location.pathname === '/') open(now.neighbour(1) ?? now.neighbour(-1) ?? from);
+    if (now.current === from && location.pathname === '/') setParams(now.neighbour(1) ?? now.neighbour(-1) ?? {}, true);
   }
 
   useTitle('Queue');
 
   const takesPayment = viewer.analyst && payments.length > 0;
 
-  useFirstChoice(
-    current ?? payment,
-    waiting.isLoading ? undefined : takesPayment ? 'payment' : rows[0]?.alert_id,
-    (id) => {
-      if (takesPayment) nextPayment().catch(toastError);
-      else open(id);
-    },
-  );
+  useFirstChoice(current ?? payment, isReading ? undefined : takesPayment ? 'payment' : rows[0]?.alert_id, (id) => {
+    if (takesPayment) nextPayment().catch(toastError);
+    else open(id);
+  });
   useHotkey('j', () => move(1), true);
   useHotkey('k', () => move(-1), true);
   useHotkey('x', () => {
@@ -260,7 +267,7 @@ export function QueuePage() {
           </div>
           <QueueTabs queue={queueName} counts={facet.counts} />
         </header>
-        <div className="toolbar">
+        <div className={selected.length > 0 ? 'toolbar selecting' : 'toolbar'}>
           <Checkbox label="Select all listed alerts" rows={rows} selection={selection} />
           {selected.length > 0 ? (
             <>

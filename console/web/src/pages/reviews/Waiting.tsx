@@ -1,6 +1,6 @@
 // Waiting payments, at the top of the queue and of their alert.
 
-import { useEffect, useState } from 'react';
+import { useEffect, useRef, useState } from 'react';
 import { type Query, refresh } from '../../api/queries';
 import type { Review } from '../../api/reviewRows';
 import type { Alert, Rows as RouteRows } from '../../api/rows';
@@ -28,9 +28,13 @@ export const paymentParams = (row: RouteRows['next_review'] | undefined) => ({
 
 function WaitingRow({ row, current }: { row: Waiting; current: boolean }) {
   const { user } = useViewer();
+  const item = useRef<HTMLLIElement>(null);
 
+  useEffect(() => {
+    if (current) item.current?.scrollIntoView({ block: 'nearest' });
+  }, [current]);
   return (
-    <li className={current ? 'payment item current' : 'payment item'}>
+    <li ref={item} className={current ? 'payment item current' : 'payment item'}>
       <Link to={changedUrl(paymentParams(row))} aria-current={current || undefined}>
         <span className="line">
           <strong className="clip">{row.entity ? entityText(row.entity) : row.stream}</strong>

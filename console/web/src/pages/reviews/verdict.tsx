@@ -12,7 +12,7 @@ import { setParams, useParams } from '../../lib/router';
 import { Button, Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Callout, NoticeText } from '../../ui/messages';
-import { toast, toastError, write } from '../../ui/toast';
+import { toast, toastError, undoStack, write } from '../../ui/toast';
 import { Badge } from '../../ui/values';
 import { NoteField } from '../alert/note';
 
@@ -25,8 +25,24 @@ const CLAIMED = '55006';
 /** A payment must be in view this long before it can be decided, or a key that is pressed twice would decide two. */
 const LOOK_MS = 800;
 
+type PaymentKey = Pick<Payment, 'stream' | 'event_key'>;
+
 /** The payment that this tab has claimed last */
-let claimed: Pick<Payment, 'stream' | 'event_key'> | undefined;
+let claimed: PaymentKey | undefined;
+let latestClaim: Promise<unknown> = Promise.resolve();
+
+/** Requests can overtake each other, so those that take or release a payment are sent one after the other. */
+export const inTurn = <T,>(request: () => Promise<T>) => (latestClaim = latestClaim.then(request, request));
+
+/** Releases the payment that was open before, claims this one if any, and returns who has it. */
+export const claim = (payment?: PaymentKey) =>
+  inTurn(async () => {
+    const former = claimed;
+
+    claimed = payment;
+    if (former && JSON.stringify(former) !== JSON.stringify(payment)) await call('release_review', former);
+    return payment && (await call('claim_review', payment)).rows[0]?.holder;
+  });
 
 export const waitingOf = (alert: Pick<Alert, 'reviews'>) =>
   alert.reviews?.filter(({ state }) => state === 'waiting') ?? [];
@@ -59,23 +75,34 @@ export function Deadline({ of: { deadline, on_timeout } }: { of: Payment }) {
   );
 }
 
-/** Claims a payment while it is in view, and returns who has it.  The one that was open before is released. */
-function useClaim({ stream, event_key }: Payment): string | null {
+/** Claims a payment while it is in view, and returns who has it. */
+function useClaim({ stream, event_key }: Payment) {
   const { analyst } = useViewer();
-  const [holder, setHolder] = useState<string | null>(null);
+  const [holder, setHolder] = useState<string | null>();
 
   useEffect(() => {
-    const former = claimed;
-
-    async function claim() {
-      claimed = { stream, event_key };
-      if (former && JSON.stringify(former) !== JSON.stringify(claimed)) await call('release_review', former);
-      setHolder((await call('claim_review', { stream, event_key })).rows[0]?.holder ?? null);
-    }
-
-    if (analyst) claim().catch(toastError);
+    if (analyst) claim({ stream, event_key }).then(setHolder, toastError);
   }, [analyst, stream, event_key]);
   return holder;
+}
+
+/** Returns what speaks against approving the open payment of an alert, whose row is `event`. */
+export function useObjections(alert: Alert, payment: Payment | undefined, event: object | undefined) {
+  const blocks = useRoute('payment_blocks', payment && event ? { stream: payment.stream, event } : null);
+  const own = useRoute('alert_cases', payment ? { alert_id: alert.alert_id } : null);
+
+  // A case about the party itself need not have this alert.
+  const search = alert.entity?.slice(0, 200);
+  const named = useRoute('cases', payment && search ? { state: 'closed', search, max_rows: 5 } : null);
+  const frauds = [own, named]
+    .flatMap((query) => query.data?.rows ?? [])
+    .filter(({ outcome }) => outcome === 'true_positive' || outcome === 'reported')
+    .map(({ case_id, title }) => `Case ${case_id}, “${title}”, was closed as fraud.`);
+
+  return {
+    isLoading: [blocks, own, named].some((query) => query.isFetching && !query.isFetchedAfterMount),
+    texts: [...(blocks.data?.rows ?? []).map(({ reason }) => `${capitalise(reason)}.`), ...new Set(frauds)],
+  };
 }
 
 interface Props {
@@ -105,6 +132,7 @@ export function Decision({ payment, note = null, hasHits, isLoading, onDecided, 
   }, [isLoading]);
 
   async function settle(decision: Verdict, text: string | null, take_over = false) {
+    undoStack.set([() => Promise.resolve(toast({ message: 'A verdict cannot be undone.' }))]);
     try {
       const { rows, notices, sql } = await write('settle_review', {
         stream,
@@ -158,7 +186,7 @@ export function Decision({ payment, note = null, hasHits, isLoading, onDecided, 
   }
 
   async function skip() {
-    await write('skip_review', { stream, event_key });
+    await inTurn(() => write('skip_review', { stream, event_key }));
     claimed = undefined;
     await onNext?.();
     await refresh(QUEUE_ROUTES);
