@@ -66,6 +66,21 @@ await run({
     );
   },
 
+  'an administrator publishes changed rules, which then apply on the other node': async () => {
+    const points = "SELECT points::text FROM risk_alert.rules WHERE rule = 'odd'";
+
+    sql("SELECT risk_alert.alter_rule('visits', 'odd', points => 65)");
+    assert.equal(onWest(points), '60');
+
+    const ada = await logIn('ada', '/rules?stream=visits');
+
+    await button(ada, 'Publish to all nodes').click();
+    await ada.getByText('The rules are published to all nodes.').waitFor();
+    await button(ada, 'Publish to all nodes').waitFor({ state: 'hidden' });
+    assert.equal(onWest(points), '65');
+    await ada.close();
+  },
+
   'the system page lists the nodes': async () => {
     await goTo(ann, 'Overview', 'System');
     await panel(ann, 'Nodes').getByText('west').waitFor();

@@ -48,11 +48,21 @@ await run({
     sql(SETUP);
     for (let key = 1; key <= 20; key++) hold(key, key);
     ann = await logIn('ann', '/', { intercept: true });
-    for (let key = 1; key <= 20; key++) {
+    for (let key = 1; key < 20; key++) {
       await opened(ann, key);
       await ann.keyboard.press(key % 4 ? 'y' : 'd');
     }
+    await opened(ann, 20);
+
+    // Until the list of alerts is read again, it has that of the last payment, which must not be opened.
+    const alerts = Promise.withResolvers<undefined>();
+
+    await ann.route('**/api/queue', (request) => alerts.promise.then(() => request.continue()));
+    await ann.keyboard.press('d');
+    await panel(ann, 'Waiting payments').waitFor({ state: 'hidden' });
+    alerts.resolve(undefined);
     await ann.getByText('No open alerts').waitFor();
+    await ann.getByText('No alert is chosen').waitFor();
     assert.equal(
       sql("SELECT count(*) FROM charges WHERE decision = CASE id % 4 WHEN 0 THEN 'deny' ELSE 'approve' END"),
       '20',
@@ -140,7 +150,6 @@ await run({
     await button(panel(bob, 'Actions about parties'), 'Approve').click();
     await bob.getByText('It is in effect.').waitFor();
     assert.equal(pay(106, 5), 'refused');
-    await ann.reload();
     await ann.getByText('Blocked for good: stolen').waitFor();
   },
 
@@ -184,6 +193,10 @@ await run({
     sql("SELECT risk_alert.alter_stream('charges', review_within => '4 hours')");
     hold(25, 25);
     await ann.goto('/');
+
+    // Payment 23 has only been looked at, and its deadline is earlier.
+    await opened(ann, 23);
+    await ann.keyboard.press('y');
     await opened(ann, 25);
 
     const request = await holdRequest(ann, 'settle_review', () => ann.keyboard.press('y'));

@@ -17,7 +17,7 @@ foreach my $node (@nodes)
 {
 	my $hba = $node->data_dir . '/pg_hba.conf';
 
-	write_file($hba, "local all ann scram-sha-256\n" . slurp_file($hba));
+	write_file($hba, "local all ann,ada scram-sha-256\n" . slurp_file($hba));
 	$node->safe_psql('postgres', q{ALTER SYSTEM RESET risk_alert.require_approval;
 CREATE TABLE visits (id int PRIMARY KEY, shop int, at timestamptz DEFAULT now())});
 	$node->reload;
@@ -25,7 +25,7 @@ CREATE TABLE visits (id int PRIMARY KEY, shop int, at timestamptz DEFAULT now())
 $east->safe_psql('postgres',
 	sprintf(q{SELECT risk_alert.add_node('%s', 'host=%s port=%d')}, $_->name, $_->host, $_->port))
   foreach @nodes;
-$east->safe_psql('postgres', "SELECT risk_alert.add_node_user('ann', '@{[ password_of('ann') ]}')");
+$east->safe_psql('postgres', "SELECT risk_alert.add_node_user('$_', '@{[ password_of($_) ]}')") foreach qw(ann ada);
 
 $east->safe_psql('postgres', q{SELECT risk_alert.watch('visits', 'at', scope => 'cluster', entity => 'shop');
 SELECT risk_alert.create_rule('visits', 'odd', 'shop = 555', points => 60);
