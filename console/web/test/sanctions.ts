@@ -184,7 +184,8 @@ await run({
 
   'under approval, an upgrade is proposed': async () => {
     sql(`SELECT risk_alert.import_rules('legacy',
-                  '{"features": [], "rules": [], "sanctions": [{"party": "payee", "version": "0.4"}]}');
+                  '{"features": [], "rules": [], "sanctions": [{"party": "payee", "version": "0.4"}],
+                    "reads_decision": true, "review_within": "1 day", "screen": {"decision_column": "decision"}}');
          ALTER SYSTEM SET risk_alert.require_approval = on; SELECT pg_reload_conf()`);
     await eventually(() => sql('SHOW risk_alert.require_approval'), 'on');
     await ada.goto('/sanctions?tab=setup');

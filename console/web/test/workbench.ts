@@ -274,6 +274,7 @@ await run({
     await ada.getByRole('link', { name: 'Versions' }).click();
     await ada.getByRole('link', { name: `Version ${version}`, exact: true }).click();
     await button(ada, 'Restore').click();
+    await ada.getByText('points becomes 90 instead of 95').waitFor();
     await submitDialog(ada, 'Restore');
     assert.equal(points(), '90');
   },
