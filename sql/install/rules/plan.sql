@@ -53,7 +53,8 @@ AS $$
       JOIN unnest('{stream,screen,references,features,limits,sanctions,models,rules}'::text[],
                   '{stream,screen,reference,feature,limit,sanctions check,model,rule}'::text[]) WITH ORDINALITY k (member, kind, n) USING (member),
            LATERAL (SELECT CASE WHEN o.old IS NULL THEN 'add' WHEN o.new IS NULL THEN 'remove' ELSE 'change' END,
-                           string_agg(CASE WHEN in_words AND key ~ '(condition|^match|^trigger|^altered_.*)$'
+                           string_agg(CASE WHEN in_words AND (key ~ '(condition|^match|^order_by|^trigger|^altered_.*)$'
+                                                              OR concat(v.old, v.new) ~ 'risk_alert[.][a-z_]+[(]')
                                            THEN CASE WHEN o.old IS NOT NULL THEN w.name || ' changes' END
                                            WHEN o.old IS NULL THEN format('%s is %s', w.name, w.new)
                                            WHEN w.new IS NULL THEN format('%s is no longer %s', w.name, w.old)

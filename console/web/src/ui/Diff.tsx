@@ -20,6 +20,9 @@ const EXPRESSIONS = [
   'forced',
 ];
 
+/** Versions from before 0.7 list the rules and references that were generated for limits and sanctions checks. */
+const GENERATED = /\b(name_grade|over_limit)\(/;
+
 function Changed({ before, after }: { before: string | null; after: string | null }) {
   const words = (text: string | null) => tokenize(text ?? '').map((token) => token.text);
   const pieces = diffArrays(words(before), words(after));
@@ -81,9 +84,9 @@ export function Diff({ stream, rows }: { stream: string; rows: Difference[] }) {
             <div key={change.attribute}>
               <dt>{change.attribute.replaceAll('_', ' ')}</dt>
               <dd>
-                {/^(trigger|altered_)/.test(change.attribute) ? (
+                {/^(trigger|altered_)/.test(change.attribute) || GENERATED.test(`${change.old} ${change.new}`) ? (
                   <details className="folded">
-                    <summary>Changed by hand</summary>
+                    <summary>Details in SQL</summary>
                     {changed}
                   </details>
                 ) : (
