@@ -52,6 +52,8 @@ interface Options {
   poll?: number;
   /** Show the previous result while the one for new parameters loads */
   keep?: boolean;
+  /** Read it again when it comes into view, however recent the cached result is */
+  fresh?: boolean;
 }
 
 /** Reads a route; with null for the parameters, it does nothing yet. */
@@ -61,6 +63,7 @@ export function useRoute<R extends Route>(route: R, params: Params | null = {}, 
     queryFn: ({ signal }) => call(route, params ?? {}, signal),
     enabled: params !== null,
     refetchInterval: options.poll ?? liveInterval,
+    ...(options.fresh && { staleTime: 0 }),
     placeholderData: options.keep ? keepPreviousData : undefined,
   });
 }

@@ -88,12 +88,13 @@ function useClaim({ stream, event_key }: Payment) {
 
 /** Returns what speaks against approving the open payment of an alert, whose row is `event`. */
 export function useObjections(alert: Alert, payment: Payment | undefined, event: object | undefined) {
-  const blocks = useRoute('payment_blocks', payment && event ? { stream: payment.stream, event } : null);
-  const own = useRoute('alert_cases', payment ? { alert_id: alert.alert_id } : null);
+  const fresh = { fresh: true };
+  const blocks = useRoute('payment_blocks', payment && event ? { stream: payment.stream, event } : null, fresh);
+  const own = useRoute('alert_cases', payment ? { alert_id: alert.alert_id } : null, fresh);
 
   // A case about the party itself need not have this alert.
   const search = alert.entity?.slice(0, 200);
-  const named = useRoute('cases', payment && search ? { state: 'closed', search, max_rows: 5 } : null);
+  const named = useRoute('cases', payment && search ? { state: 'closed', search, max_rows: 5 } : null, fresh);
   const frauds = [own, named]
     .flatMap((query) => query.data?.rows ?? [])
     .filter(({ outcome }) => outcome === 'true_positive' || outcome === 'reported')
