@@ -265,7 +265,7 @@ await run({
     await choice('amount').selectOption({ label: 'SQL expression…' });
     await ada.getByLabel('Expression for amount').fill('merchant');
     await ada.keyboard.press('Enter');
-    assert.match(await ada.getByRole('alert').innerText(), /cannot be mapped.*It is mapped to.*Map the column/s);
+    assert.match(await ada.getByRole('alert').innerText(), /cannot be mapped.*needs a number.*It is mapped to/s);
     assert.equal(await button(ada, 'Install as shadow rules').count(), 0);
 
     await ada.getByLabel('Expression for amount').fill('cents * 0.01');
