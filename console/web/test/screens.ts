@@ -273,7 +273,7 @@ await run({
     assert.match(await row('cards_wrong_cvc'), /Left out\s+It needs cvc_failed/);
     assert.equal(installed(), '');
     await button(ada, 'Install as shadow rules').click();
-    await panel(ada, 'Installed').locator('.callout summary').click();
+    await panel(ada, 'Installed').locator('.callout summary').first().click();
     await panel(ada, 'Installed').getByText('CREATE INDEX').filter({ hasText: TAG }).waitFor();
     assert.match(await row('cards_high_spend'), /Shadow.*more than 2,000.*Source: Adyen.*1\.00\s+1\.00/s);
     assert.equal(installed(), 'shadow');
