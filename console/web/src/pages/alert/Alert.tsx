@@ -93,6 +93,7 @@ function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: 
   const show = ({ column_name, type, value }: Cell) => {
     if (value === null) return <span className="muted">NULL</span>;
     if (/^timestamp.* with time zone$/.test(type)) return <Time at={value} seconds />;
+    if (column_name === stream?.event_time && type.endsWith('without time zone')) return `${readable(value)} UTC`;
 
     const text = type === 'boolean' ? String(value === 't') : /^(date|timestamp)/.test(type) ? readable(value) : value;
 
