@@ -1,6 +1,7 @@
 -- From 0.6 to 0.7: changes to tables and indexes.  See sql/README.md.
 
-ALTER TABLE IF EXISTS risk_alert.stream_option ADD COLUMN reads_decision bool;
+ALTER TABLE IF EXISTS risk_alert.stream_option ADD COLUMN reads_decision bool, ADD COLUMN currency name,
+    ADD COLUMN currency_code text;
 ALTER TABLE IF EXISTS risk_alert.sanctions_list ADD COLUMN words_found bool;
 ALTER TABLE IF EXISTS risk_alert.party_action ADD COLUMN lifted bytea[];
 ALTER TABLE IF EXISTS risk_alert.destination ALTER COLUMN retry_for DROP NOT NULL;

@@ -510,6 +510,7 @@ AS $$
         || COALESCE((SELECT pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(
                                 'entity', risk_alert_internal._column_list(o.entity),
                                 'amount', COALESCE(o.amount_sql, pg_catalog.quote_ident(o.amount)),
+                                'currency', COALESCE(o.currency_code, pg_catalog.quote_ident(o.currency)),
                                 'parties', risk_alert_internal._parties(o.parties, o.party_kinds),
                                 'draft', o.draft, 'paid', o.paid, 'void', o.void, 'forced', o.forced,
                                 'label', o.label, 'label_delay', o.label_delay::text,
@@ -800,3 +801,16 @@ AS $$
      WHERE c.place = 1
 $$;
 COMMENT ON FUNCTION risk_alert_internal._aggregate_parts(text) IS 'internal: function and value as table feature has them';
+
+-- Runs a query under the caller's search_path, on which a policy's functions may depend
+CREATE FUNCTION risk_alert_internal._run_query(query text, caller_path text) RETURNS SETOF jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+BEGIN
+    PERFORM set_config('search_path', concat_ws(', ', 'pg_catalog', NULLIF(NULLIF(caller_path, ''), '""')), true);
+    RETURN QUERY EXECUTE pg_catalog.format('SELECT pg_catalog.to_jsonb(r.*) FROM (%s) r', query);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._run_query(text, text) IS 'internal: the rows of a query on users'' tables';

@@ -16,7 +16,7 @@ DECLARE
 
     -- these only compute, and a reference may call them as the owner of its table
     ['PUBLIC', 'distance_km() speed_kmh() name_score() name_score_in_text() reference_span() over_limit()'],
-    ['PUBLIC', 'calendar() near_limit() period_start()'],
+    ['PUBLIC', 'calendar() near_limit() period_start() major_units()'],
     -- Views and check_setup() call these, so a role that users have granted a view needs them too.  This alone
     -- lets nobody call them directly, which needs USAGE on their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _go_live() _citus_kind() _distribution_column()
@@ -46,7 +46,8 @@ DECLARE
       _check_proposed_statements() _begin_trial() _end_trial() _propose_changes()
       approve_changes() _approve_changes() list_entries=arwd'],
     ['risk_alert_admin risk_alert_analyst', 'retry_on_lock() _retry_on_lock()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'column_values()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'column_values() preview_stream() _preview_query()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', '_amount_column() _event_amount() _currency_text()'],
 
     -- raise the alerts of stored rows
     ['risk_alert_admin', 'rescan()'],

@@ -89,7 +89,9 @@ CREATE TABLE risk_alert.stream_option (
     paid        text,
     void        text,
     forced      text,
-    reads_decision bool
+    reads_decision bool,
+    currency    name,
+    currency_code text
 );
 COMMENT ON TABLE risk_alert.stream_option IS 'the optional settings of streams that have any; see view streams';
 COMMENT ON COLUMN risk_alert.stream_option.stream_id IS 'the stream';
@@ -109,6 +111,8 @@ COMMENT ON COLUMN risk_alert.stream_option.draft IS 'canonical condition; see se
 COMMENT ON COLUMN risk_alert.stream_option.paid IS 'canonical condition; see set_lifecycle()';
 COMMENT ON COLUMN risk_alert.stream_option.void IS 'canonical condition; see set_lifecycle()';
 COMMENT ON COLUMN risk_alert.stream_option.forced IS 'canonical condition; see set_lifecycle()';
+COMMENT ON COLUMN risk_alert.stream_option.currency IS 'column with the amount''s currency; NULL if its name tells, or there is none';
+COMMENT ON COLUMN risk_alert.stream_option.currency_code IS 'the currency of all amounts, or NULL';
 COMMENT ON COLUMN risk_alert.stream_option.reads_decision IS 'true if the application acts on decisions itself; otherwise NULL';
 
 -- Which columns a captured event carries; queue rows name their layout

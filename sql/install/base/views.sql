@@ -47,12 +47,13 @@ COMMENT ON VIEW risk_alert_internal._captures IS 'internal: why rows of a table 
 
 -- src/features/define/currency.c chooses the same column.
 CREATE FUNCTION risk_alert_internal._currency_of(relation regclass) RETURNS name
-    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT a.attname FROM pg_attribute a
-     WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped AND a.attname ~* 'currency|^(ccy|asset)(_id|_code)?$'
-       AND a.atttypid <> ALL ('{numeric,float8,float4}'::regtype[]::oid[])
+     WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped AND COALESCE(
+               a.attname = (SELECT o.currency FROM risk_alert.stream s JOIN risk_alert.stream_option o USING (stream_id) WHERE s.relation = $1),
+               a.attname ~* 'currency|^(ccy|asset)(_id|_code)?$' AND a.atttypid <> ALL ('{numeric,float8,float4}'::regtype[]::oid[]))
      ORDER BY octet_length(a.attname), a.attnum LIMIT 1
 $$;
 COMMENT ON FUNCTION risk_alert_internal._currency_of(regclass) IS 'internal: the column of a table that holds the currency, or NULL';
@@ -61,10 +62,10 @@ CREATE FUNCTION risk_alert_internal._currencies() RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT COALESCE(jsonb_object_agg(s.name, currency), '{}')
+    SELECT COALESCE(jsonb_object_agg(s.name, c.sql), '{}')
       FROM risk_alert.stream s JOIN risk_alert.stream_option o USING (stream_id),
-           risk_alert_internal._currency_sql(s, o.amount_sql) currency
-     WHERE num_nonnulls(o.amount, o.amount_sql) > 0 AND currency IS NOT NULL
+           risk_alert_internal._currency_sql(s, o) c (sql)
+     WHERE num_nonnulls(o.amount, o.amount_sql) > 0 AND c.sql IS NOT NULL
 $$;
 COMMENT ON FUNCTION risk_alert_internal._currencies() IS
     'internal: the streams whose amounts must not be added up, each with the column that has its currency';
@@ -117,7 +118,8 @@ CREATE VIEW risk_alert.streams AS
            CASE WHEN reader.sees THEN o.void END AS void,
            CASE WHEN reader.sees THEN o.forced END AS forced,
            risk_alert_internal._currency_of(s.relation) AS currency,
-           o.reads_decision IS TRUE AS reads_decision
+           o.reads_decision IS TRUE AS reads_decision,
+           o.currency_code
       FROM risk_alert.stream s
       LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
       LEFT JOIN risk_alert.cluster_stream c ON c.stream_id = s.stream_id
@@ -155,7 +157,8 @@ COMMENT ON COLUMN risk_alert.streams.parties IS 'the columns that say who takes 
 COMMENT ON COLUMN risk_alert.streams.draft IS 'condition that is true for a draft, see set_lifecycle(); NULL for monitoring roles';
 COMMENT ON COLUMN risk_alert.streams.paid IS 'likewise for a payment whose money leaves or has left';
 COMMENT ON COLUMN risk_alert.streams.void IS 'likewise for a payment that will not be made';
-COMMENT ON COLUMN risk_alert.streams.currency IS 'the column that is taken for the currency, by its name; or NULL';
+COMMENT ON COLUMN risk_alert.streams.currency IS 'the column with the currency, as declared or recognized by its name; or NULL';
+COMMENT ON COLUMN risk_alert.streams.currency_code IS 'the currency of all amounts, if one was declared';
 COMMENT ON COLUMN risk_alert.streams.forced IS 'likewise for a row that reports what has happened already';
 COMMENT ON COLUMN risk_alert.streams.label IS
     'condition that is true for a fraud, which backtests and reports use by default; NULL for monitoring roles';

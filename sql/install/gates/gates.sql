@@ -34,7 +34,7 @@ AS $$
     SELECT CASE WHEN NOT risk_alert_internal._is_gate(s.relation) THEN rules
                 ELSE (g - 'event_time')
                      || (SELECT COALESCE(jsonb_object_agg(e.key, e.value), '{}') FROM jsonb_each(risk_alert.stream_rules(s.name)) e
-                          WHERE e.key IN ('amount', 'entity', 'parties', 'paid', 'void'))
+                          WHERE e.key IN ('amount', 'currency', 'entity', 'parties', 'paid', 'void'))
                      || rules || jsonb_build_object('screen', g -> 'screen' || COALESCE(rules -> 'screen', '{}')) END
       FROM risk_alert_internal._gate_document() g
 $$;

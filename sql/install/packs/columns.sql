@@ -101,6 +101,9 @@ DECLARE
                                       ORDER BY a.attnum);
     known CONSTANT jsonb := (SELECT COALESCE(jsonb_object_agg(u, '{}'::jsonb), '{}') FROM unnest(used) u)
         || (SELECT COALESCE(jsonb_object_agg(d ->> 'name', d), '{}') FROM jsonb_array_elements(pack -> 'columns') d);
+    scaled CONSTANT text := (       -- the stream's amount, if that converts a column to whole units
+        SELECT o.amount_sql FROM risk_alert.stream_option o
+         WHERE o.stream_id = s.stream_id AND (risk_alert_internal._amount_column(NULL, o.amount_sql)).column_name IS NOT NULL);
     mapping jsonb := '{}';
     types jsonb := '{}';
     lacking text[];
@@ -136,6 +139,7 @@ BEGIN
         SELECT k.key AS name, k.value AS declared, k.value @> '{"required": true}' AS required,
                CASE WHEN given ? k.key THEN given ->> k.key
                     WHEN k.key = pack ->> 'event_time' THEN s.event_time::text
+                    WHEN k.key = 'amount' AND scaled IS NOT NULL THEN scaled
                     WHEN k.key = ANY (present) THEN k.key END AS target
           FROM jsonb_each(known) k ORDER BY k.key COLLATE "C"
     LOOP

@@ -244,12 +244,14 @@ BEGIN
     END;
     RETURN QUERY
         SELECT s.stream, e.event_key, e.event_time,
-               COALESCE(f.amount, CASE WHEN e.event ->> s.amount::text ~ '^-?[0-9.]+$' THEN (e.event ->> s.amount::text)::numeric END),
-               NULLIF(f.currency, 'unknown'), COALESCE(f.fate, CASE WHEN e.source = 'refused' THEN 'refused' WHEN fates IS NOT NULL THEN 'draft' END),
+               COALESCE(f.amount, risk_alert_internal._event_amount(e.event, m.column_name, m.factor, own.currency)),
+               COALESCE(NULLIF(f.currency, 'unknown'), own.currency),
+               COALESCE(f.fate, CASE WHEN e.source = 'refused' THEN 'refused' WHEN fates IS NOT NULL THEN 'draft' END),
                f.is_fraud IS TRUE, e.rules, e.reasons, e.alert_id, e.refused_id, e.event,
                CASE WHEN v.event_key IS NOT NULL
                     THEN jsonb_build_object('state', v.state, 'decided_by', v.decided_by, 'decided_at', v.decided_at, 'note', v.note) END
-          FROM risk_alert.streams s, unnest(events) e
+          FROM risk_alert.streams s CROSS JOIN risk_alert_internal._amount_column(s.amount, s.amount_sql) m CROSS JOIN unnest(events) e
+         CROSS JOIN COALESCE(s.currency_code, risk_alert_internal._currency_text(e.event ->> s.currency::text)) own (currency)
           LEFT JOIN unnest(fates) f ON f.event_key = e.event_key AND f.refused_id IS NOT DISTINCT FROM e.refused_id
           LEFT JOIN (SELECT DISTINCT ON (r.event_key) r.* FROM risk_alert.reviews r
                       WHERE r.stream = _with_fates.stream AND r.event_key = ANY (ARRAY(SELECT u.event_key FROM unnest(events) u))

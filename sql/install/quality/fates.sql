@@ -3,34 +3,24 @@
 -- One query on the user's table gives the fates.  It runs with the caller's privileges, and calls only trusted code.
 -- What our own tables know comes from _judged_events() and _refused_payments(), which return few rows.
 
--- Runs a query under the caller's search_path, on which a policy's functions may depend
-CREATE FUNCTION risk_alert_internal._run_query(query text, caller_path text) RETURNS SETOF jsonb
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-    SET jit = off
-AS $$
-BEGIN
-    PERFORM set_config('search_path', concat_ws(', ', 'pg_catalog', NULLIF(NULLIF(caller_path, ''), '""')), true);
-    RETURN QUERY EXECUTE pg_catalog.format('SELECT pg_catalog.to_jsonb(r.*) FROM (%s) r', query);
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._run_query(text, text) IS 'internal: the rows of a query on users'' tables';
-
 -- Returns SQL for the currency of a stream's amount: the table's currency column, or else that of its first reference
--- that has one.  Returns NULL if the amount seems to be converted to one currency already, because it reads a currency,
--- or a reference that is matched by one.
-CREATE FUNCTION risk_alert_internal._currency_sql(s risk_alert.stream, amount_sql text) RETURNS text
+-- that has one.  Returns NULL if the stream has one currency.  That is assumed if the amount seems to be converted, because
+-- it reads a currency, or a reference that is matched by one.  major_units() converts nothing.
+CREATE FUNCTION risk_alert_internal._currency_sql(s risk_alert.stream, o risk_alert.stream_option) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT COALESCE(quote_ident(risk_alert_internal._currency_of(s.relation)), (
                SELECT format('%I.%I', r.name, c) FROM risk_alert.reference r, risk_alert_internal._currency_of(r.relation) c
-                WHERE r.stream_id = s.stream_id AND c IS NOT NULL AND NOT risk_alert_internal._mentions_reference(r.name, COALESCE(amount_sql, ''))
+                WHERE r.stream_id = s.stream_id AND c IS NOT NULL AND NOT risk_alert_internal._mentions_reference(r.name, amount)
                 ORDER BY r.reference_id LIMIT 1))
-     WHERE concat(amount_sql, (SELECT string_agg(r.match, ' ') FROM risk_alert.reference r WHERE r.stream_id = s.stream_id
-                                  AND risk_alert_internal._mentions_reference(r.name, COALESCE(amount_sql, '')))) !~* 'currency|ccy|asset'
+      FROM COALESCE(CASE WHEN NOT o.amount_sql ^@ 'risk_alert.major_units(' AND o.currency IS NULL THEN o.amount_sql END, '') amount
+     WHERE o.currency_code IS NULL
+       AND concat(amount, (SELECT string_agg(r.match, ' ') FROM risk_alert.reference r WHERE r.stream_id = s.stream_id
+                              AND risk_alert_internal._mentions_reference(r.name, amount))) !~* 'currency|ccy|asset'
 $$;
-COMMENT ON FUNCTION risk_alert_internal._currency_sql(risk_alert.stream, text) IS 'internal: the column with the currency of the amount, as SQL';
+COMMENT ON FUNCTION risk_alert_internal._currency_sql(risk_alert.stream, risk_alert.stream_option) IS
+    'internal: the column with the currency of the amount, as SQL';
 
 -- Returns the columns that identify the customer: the stream's entity, or else one of its parties, preferably the
 -- one that pays.
@@ -92,15 +82,18 @@ AS $$
 DECLARE
     s CONSTANT risk_alert.stream := risk_alert_internal._find_stream(stream_name);
     o CONSTANT risk_alert.stream_option := (SELECT t FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id);
-    currency CONSTANT text := (parse_ident(risk_alert_internal._currency_sql(s, o.amount_sql)))[1];
+    currency CONSTANT text := (parse_ident(risk_alert_internal._currency_sql(s, o)))[1];
+    scaled CONSTANT record := risk_alert_internal._amount_column(o.amount, o.amount_sql);
     customer CONSTANT name[] := risk_alert_internal._customer_columns(o);
 BEGIN
     -- With LIMIT, each attempt costs one index lookup in each table, whatever the statistics say
     RETURN QUERY
         SELECT DISTINCT ON (f.event_key, CASE WHEN f.event_key IS NULL THEN f.refused_id END)
                f.event_key, t.at, COALESCE((SELECT string_agg(f.event ->> c::text, ', ') FROM unnest(customer) c), f.entity),
-               COALESCE(e.amount, CASE WHEN f.event ->> o.amount::text ~ '^-?[0-9.]+$' THEN (f.event ->> o.amount::text)::numeric END),
-               CASE WHEN currency IS NOT NULL THEN COALESCE(f.event ->> currency, 'unknown') END,
+               COALESCE(e.amount, risk_alert_internal._event_amount(f.event, scaled.column_name, scaled.factor,
+                                                                    COALESCE(f.event ->> currency, o.currency_code))),
+               CASE WHEN currency IS NULL THEN o.currency_code
+                    ELSE COALESCE(risk_alert_internal._currency_text(f.event ->> currency), 'unknown') END,
                CASE WHEN r.state = 'waiting' THEN 'waiting' WHEN r.state = 'approved' THEN 'approved'
                     WHEN r.state IS NULL AND count(r.state) OVER (PARTITION BY f.rules, f.event - (s.key || s.event_time)::text[]) > 0
                     THEN 'repeated'
@@ -146,9 +139,9 @@ DECLARE
     state CONSTANT record := risk_alert_internal._state_conditions(s.stream_id);
 BEGIN
     items := format(
-        '(%s)::numeric AS amount, (%s)::text AS currency, (%s)::text AS decision, (%s) IS TRUE AS is_labelled, %s AS is_draft, '
-        '%s AS is_void, (%s) IS TRUE OR (%s) IS TRUE AS is_paid, %L::text AS otherwise',
-        COALESCE(o.amount_sql, quote_ident(o.amount), 'NULL'), COALESCE(risk_alert_internal._currency_sql(s, o.amount_sql), 'NULL'),
+        '(%s)::numeric AS amount, risk_alert_internal._currency_text((%s)::text) AS currency, (%s)::text AS decision, '
+        '(%s) IS TRUE AS is_labelled, %s AS is_draft, %s AS is_void, (%s) IS TRUE OR (%s) IS TRUE AS is_paid, %L::text AS otherwise',
+        COALESCE(o.amount_sql, quote_ident(o.amount), 'NULL'), COALESCE(risk_alert_internal._currency_sql(s, o), quote_nullable(o.currency_code)),
         COALESCE((risk_alert_internal._denial_marks(s)).decision, 'NULL'), replace(COALESCE(o.label, 'false'), 'risk_alert.confirmed()', 'false'),
         COALESCE(state.is_draft, 'false'), COALESCE(state.takes_no_room, 'false'), COALESCE(o.paid, 'false'), COALESCE(o.forced, 'false'),
         CASE WHEN o.paid IS NULL THEN 'paid' ELSE 'open' END);

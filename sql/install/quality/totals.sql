@@ -22,7 +22,7 @@ CREATE FUNCTION risk_alert_internal._daily_alerts(of_stream text, from_time time
 AS $$
 DECLARE
     has_one_unit CONSTANT bool := (
-        SELECT count(*) <= 1 AND count(risk_alert_internal._currency_sql(s, o.amount_sql)) = 0
+        SELECT count(*) <= 1 AND count(risk_alert_internal._currency_sql(s, o)) = 0
           FROM risk_alert.stream s JOIN risk_alert.stream_option o USING (stream_id)
          WHERE (s.name = of_stream) IS NOT FALSE AND num_nonnulls(o.amount, o.amount_sql) > 0);
 BEGIN

@@ -85,6 +85,9 @@ BEGIN
                     THEN COALESCE(wanted ->> 'label', '') END,
                COALESCE(wanted ->> 'label_delay', '0')::interval, path, caller)
      WHERE (here || wanted) ?| '{entity,amount,label,label_delay}';
+    IF wanted -> 'currency' IS DISTINCT FROM here -> 'currency' THEN
+        PERFORM risk_alert_internal._change_currency(s, COALESCE(wanted ->> 'currency', ''), caller);
+    END IF;
     IF wanted -> 'parties' IS DISTINCT FROM here -> 'parties' THEN
         PERFORM risk_alert_internal._change_parties(s, COALESCE(NULLIF(wanted -> 'parties', 'null'), '{}'), caller);
     END IF;

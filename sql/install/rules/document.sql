@@ -9,7 +9,7 @@ CREATE FUNCTION risk_alert_internal._file_attributes() RETURNS json
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN '{
     "stream": {"$schema": "string", "table": "string", "event_time": "string", "key": "string", "entity": "string",
-        "amount": "string", "parties": "object", "label": "string", "label_delay": "string", "scope": "string",
+        "amount": "string", "currency": "string", "parties": "object", "label": "string", "label_delay": "string", "scope": "string",
         "distributed_by": "string", "review_at": "number", "deny_at": "number", "suppress": "string", "audit_share": "number",
         "rescore": "string", "set_later": "string", "payload": "string", "draft": "string", "paid": "string", "void": "string",
         "forced": "string", "review_within": "string", "on_review_timeout": "string", "reads_decision": "boolean",

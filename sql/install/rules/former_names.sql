@@ -182,7 +182,7 @@ BEGIN
               FROM unnest('{references,features,models,rules,limits,sanctions}'::text[]) kind,
                    jsonb_array_elements(v.definition -> kind) WITH ORDINALITY e (o, n)
              GROUP BY kind) k;
-    RETURN risk_alert_internal._translate_attributes(v.definition, '{entity,amount,label,rescore,distributed_by,draft,paid,void,forced}',
+    RETURN risk_alert_internal._translate_attributes(v.definition, '{entity,amount,currency,label,rescore,distributed_by,draft,paid,void,forced}',
                                                      plain, labels)
            || COALESCE(result, '{}');
 END

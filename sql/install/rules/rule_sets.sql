@@ -44,6 +44,7 @@ AS $$
               FROM jsonb_array_elements(definition -> 'references') WITH ORDINALITY x (r, n))
         || jsonb_strip_nulls(jsonb_build_object('limits', NULLIF(definition -> 'limits', '[]'), 'sanctions', NULLIF(definition -> 'sanctions', '[]'),
                                                 'entity', definition -> 'entity', 'amount', definition -> 'amount',
+                                                'currency', definition -> 'currency',
                                                 'label', definition -> 'label', 'label_delay', definition -> 'label_delay',
                                                 -- say that reviews are off, since they are on by default
                                                 'review_within', COALESCE(definition ->> 'review_within',

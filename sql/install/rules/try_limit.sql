@@ -92,19 +92,23 @@ DECLARE
     s CONSTANT risk_alert.stream := risk_alert_internal._find_stream(stream_name);
     l risk_alert.limits;
     currency text;
+    amount text;
     read text;
     texts text;
 BEGIN
     SELECT * INTO l FROM risk_alert.limits t WHERE (t.stream, t.name) = (stream_name, limit_name);
-    read := concat_ws(' ', l.entity, l.amount, l.filter, l.maximum);
+    amount := CASE WHEN l.amount ^@ 'risk_alert.major_units(' THEN '' ELSE l.amount END;     -- that converts nothing
+    read := concat_ws(' ', l.entity, amount, l.filter, l.maximum);
     SELECT concat(quote_ident(t.name) || '.', quote_ident(a.attname)) INTO currency
       FROM (SELECT NULL::name, s.relation
              UNION ALL
             SELECT r.name, r.relation FROM risk_alert.reference r
              WHERE r.stream_id = s.stream_id AND risk_alert_internal._mentions_reference(r.name, l.entity)) t (name, relation)
       JOIN pg_attribute a ON a.attrelid = t.relation AND a.attnum > 0 AND NOT a.attisdropped
-     WHERE a.attname ~* 'currency|^(ccy|asset)$' AND l.amount IS NOT NULL AND read !~* 'currency|ccy|asset'
-       AND l.amount !~ '[a-z_"][.][a-z_"]'      -- a reference may convert it
+     WHERE (a.attname ~* 'currency|^(ccy|asset)$' OR (t.relation, a.attname) IN (SELECT s.relation, o.currency FROM risk_alert.stream_option o
+                                                                                 WHERE o.stream_id = s.stream_id))
+       AND read !~* 'currency|ccy|asset' AND quote_ident(a.attname) <> ALL (risk_alert_internal._expression_names(read))
+       AND amount !~ '[a-z_"][.][a-z_"]'      -- a reference may convert it
      ORDER BY t.name NULLS FIRST, length(a.attname) LIMIT 1;
 
     -- the plain columns of the entity, each with its text; that is in lower case if the column ignores case

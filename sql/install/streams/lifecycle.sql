@@ -279,10 +279,14 @@ BEGIN
              WHERE c.oid = $1
              UNION
             SELECT e.enumlabel::text FROM pg_attribute a JOIN pg_enum e ON e.enumtypid = a.atttypid WHERE (a.attrelid, a.attname) = ($1, $2)
+             UNION
+            SELECT replace(m[1], '''''', '''') FROM pg_attribute a JOIN pg_constraint k ON k.conrelid = a.attrelid AND k.conkey = ARRAY[a.attnum],
+                   regexp_matches(substring(pg_get_constraintdef(k.oid), ' = ANY .*'), '''((?:[^'']|'''')*)''', 'g') m
+             WHERE (a.attrelid, a.attname, k.contype) = ($1, $2, 'c')
         ) t (v) WHERE v IS NOT NULL ORDER BY v LIMIT 100$query$, id, table_name) USING table_name, id;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.column_values(regclass, text) IS
     'returns up to 100 values of a status column, from which to write the conditions of set_lifecycle(): those of '
-    '10,000 rows, the most common ones, and the labels of an enum. It reads with the caller''s privileges';
+    '10,000 rows, the most common ones, and those that an enum or a CHECK lists. It reads with the caller''s privileges';
 REVOKE ALL ON FUNCTION risk_alert.column_values(regclass, text) FROM PUBLIC;

@@ -584,7 +584,8 @@ CREATE FUNCTION risk_alert_internal._store_options(o risk_alert.stream_option) R
 AS $$
     INSERT INTO risk_alert.stream_option
     SELECT o.* WHERE num_nonnulls(o.entity, o.amount, o.label, o.review_within, o.set_later, o.late_in_packs, o.payload,
-                                  o.amount_sql, o.parties, o.draft, o.paid, o.void, o.forced, o.reads_decision) > 0
+                                  o.amount_sql, o.parties, o.draft, o.paid, o.void, o.forced, o.reads_decision, o.currency,
+                                  o.currency_code) > 0
 $$;
 COMMENT ON FUNCTION risk_alert_internal._store_options(risk_alert.stream_option) IS
     'internal: inserts the options of a stream, if it has any';
@@ -941,8 +942,8 @@ CREATE FUNCTION risk_alert_internal._alter_stream(stream_name text, review int, 
                                                   rescored text, scope text, distributed_by text, entity text,
                                                   amount text, label text, label_delay interval, review_within interval,
                                                   on_review_timeout text, set_later text, payload text, time_column text,
-                                                  key_columns text, parties jsonb, reads_decision bool, search_path text,
-                                                  ticket bigint)
+                                                  key_columns text, parties jsonb, reads_decision bool, currency text,
+                                                  search_path text, ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -952,7 +953,8 @@ DECLARE
     s risk_alert.stream;
 BEGIN
     IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by, entity, amount, label, label_delay,
-                    review_within, on_review_timeout, set_later, payload, time_column, key_columns, parties, reads_decision) = 0 THEN
+                    review_within, on_review_timeout, set_later, payload, time_column, key_columns, parties, reads_decision,
+                    currency) = 0 THEN
         s := risk_alert_internal._lock_stream(stream_name);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._retype_stream(s.stream_id, caller);
@@ -990,6 +992,7 @@ BEGIN
     IF num_nonnulls(review_within, on_review_timeout, reads_decision) > 0 THEN
         PERFORM risk_alert_internal._change_reviews(s, review_within, on_review_timeout, reads_decision);
     END IF;
+    PERFORM risk_alert_internal._change_currency(s, currency, caller);
     IF parties IS NOT NULL THEN
         PERFORM risk_alert_internal._change_parties(s, parties, caller);
     END IF;
@@ -1005,7 +1008,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
-    text, text, text, interval, interval, text, text, text, text, text, jsonb, bool, text, bigint) IS 'internal: see alter_stream()';
+    text, text, text, interval, interval, text, text, text, text, text, jsonb, bool, text, text, bigint) IS 'internal: see alter_stream()';
 
 CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL, deny_at int DEFAULT NULL,
                                         suppress interval DEFAULT NULL, rescore text DEFAULT NULL,
@@ -1014,15 +1017,15 @@ CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL,
                                         label_delay interval DEFAULT NULL, review_within interval DEFAULT NULL,
                                         on_review_timeout text DEFAULT NULL, set_later text DEFAULT NULL,
                                         payload text DEFAULT NULL, event_time text DEFAULT NULL, key text DEFAULT NULL,
-                                        parties jsonb DEFAULT NULL, reads_decision bool DEFAULT NULL)
+                                        parties jsonb DEFAULT NULL, reads_decision bool DEFAULT NULL, currency text DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_stream(stream, review_at, deny_at, suppress, rescore, scope, distributed_by,
                                              entity, amount, label, label_delay, review_within, on_review_timeout,
-                                             set_later, payload, event_time, key, parties, reads_decision,
+                                             set_later, payload, event_time, key, parties, reads_decision, currency,
                                              pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
-                                            text, text, text, text, text, jsonb, bool) IS
+                                            text, text, text, text, text, jsonb, bool, text) IS
     'changes the given settings of a stream; it also attaches any missing triggers. `rescore` names the columns '
     'whose UPDATE has a row scored again; an empty list restores the default, those that active rules read. The other arguments are as in '
     'watch(). An empty `distributed_by`, `entity`, `amount` or `label` clears it, as does a `label_delay` of 0. '
@@ -1033,6 +1036,7 @@ COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text
     '`event_time` or `key` must have the values of the former one in the rows so far. `parties` maps the columns that say '
     'who takes part in a payment, also those of references, to kinds, as in ''{"payer": "account", "payee": "account"}''. '
     '`reads_decision` says that the application reads the decisions and acts on them itself, so that reviews need no '
-    'life cycle, challenges no decision column, and sanctions checks no screen';
+    'life cycle, challenges no decision column, and sanctions checks no screen. `currency` is the column that has the amount''s '
+    'currency, or a code such as EUR for all rows; by default the column is recognized by its name';
 REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
-                                               text, text, text, text, text, jsonb, bool) FROM PUBLIC;
+                                               text, text, text, text, text, jsonb, bool, text) FROM PUBLIC;

@@ -128,8 +128,8 @@ use_stream_label(RaBacktest *test)
 	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
 	SPI_connect();
 	if (SPI_execute_with_args("SELECT label, label_delay, COALESCE(amount_sql, quote_ident(amount)),"
-							  " risk_alert_internal._currency_sql(s, amount_sql)"
-							  " FROM risk_alert.stream_option JOIN risk_alert.stream s"
+							  " risk_alert_internal._currency_sql(s, o)"
+							  " FROM risk_alert.stream_option o JOIN risk_alert.stream s"
 							  " USING (stream_id) WHERE stream_id = $1",
 							  1, (Oid[]) {INT4OID}, (Datum[]) {Int32GetDatum(fs->stream_id)},
 							  NULL, true, 0) != SPI_OK_SELECT)

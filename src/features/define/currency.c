@@ -1,6 +1,6 @@
 /*
  * currency.c
- *	  Recognizes the column that holds a payment's currency, by its name.
+ *	  Finds the column that holds a payment's currency: the declared one, or else by its name.
  */
 #include "postgres.h"
 
@@ -12,7 +12,7 @@ static bool names_currency(const char *name);
 
 
 Form_pg_attribute
-ra_currency_column(TupleDesc desc)
+ra_currency_column(TupleDesc desc, const char *declared)
 {
 	Form_pg_attribute found = NULL;
 
@@ -21,8 +21,11 @@ ra_currency_column(TupleDesc desc)
 		Form_pg_attribute column = TupleDescAttr(desc, i);
 		Oid			type = column->atttypid;
 
+		if (strcmp(NameStr(column->attname), declared) == 0)
+			return column;
+
 		/* a fractional column is an exchange rate or a converted amount, not a currency */
-		if (type == NUMERICOID || type == FLOAT8OID || type == FLOAT4OID)
+		if (*declared != '\0' || type == NUMERICOID || type == FLOAT8OID || type == FLOAT4OID)
 			continue;
 		if (names_currency(NameStr(column->attname)) &&
 			(found == NULL || strlen(NameStr(column->attname)) < strlen(NameStr(found->attname))))

@@ -226,6 +226,7 @@ typedef struct RaFeatureSet
 	struct RaPlacement *placement;	/* where the rows are stored; NULL if the root table has them all */
 	AttrNumber	time_attno;
 	Oid			time_type;		/* timestamptz, timestamp or date */
+	NameData	currency;		/* name of the column that is declared to have it; may be empty */
 	NameData	payload;		/* name of the column that takes a whole event as JSON; may be empty */
 	RaColumns	key;
 

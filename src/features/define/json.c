@@ -164,9 +164,10 @@ ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max)
 }
 
 Jsonb *
-ra_with_currency(Jsonb *event, TupleTableSlot *slot)
+ra_with_currency(const RaFeatureSet *fs, Jsonb *event, TupleTableSlot *slot)
 {
-	Form_pg_attribute found = slot != NULL ? ra_currency_column(slot->tts_tupleDescriptor) : NULL;
+	Form_pg_attribute found = slot == NULL ? NULL :
+		ra_currency_column(slot->tts_tupleDescriptor, NameStr(fs->currency));
 	JsonbParseState *json = NULL;
 	Datum		value;
 	Oid			output;

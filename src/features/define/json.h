@@ -27,7 +27,7 @@ extern void ra_json_null(JsonbParseState **json);
 extern Jsonb *ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max);
 
 /* Add the row's currency to an object from ra_row_json(), if the table has a currency column.  The slot may be NULL. */
-extern Jsonb *ra_with_currency(Jsonb *event, TupleTableSlot *slot);
+extern Jsonb *ra_with_currency(const RaFeatureSet *fs, Jsonb *event, TupleTableSlot *slot);
 
 /* Return the captured columns that an object from ra_row_json() lacks, or has only in clipped form */
 extern Bitmapset *ra_clipped_columns(const RaFeatureSet *fs, Jsonb *json, int max);

@@ -261,7 +261,7 @@ depends_on_settings(Oid function, void *context)
 	/* the functions on parties use fixed settings themselves, for the types that need it */
 	static const char *const independent[] = {
 		"ra_distance_km", "ra_speed_kmh", "ra_is_blocked", "ra_is_trusted", "ra_overridden_maximum",
-		"ra_period_start"
+		"ra_period_start", "ra_major_units"
 	};
 	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	Form_pg_proc proc = (Form_pg_proc) GETSTRUCT(tuple);

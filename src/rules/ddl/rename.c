@@ -679,6 +679,8 @@ add_options(RaRenameStream *stream)
 		add_columns(stream, "stream_option", "entity", id, true, options.entity);
 	if (options.amount != NULL)
 		add_columns(stream, "stream_option", "amount", id, false, list_make1(options.amount));
+	if (options.currency != NULL)
+		add_columns(stream, "stream_option", "currency", id, false, list_make1(options.currency));
 	if (options.payload != NULL)
 		add_columns(stream, "stream_option", "payload", id, false, list_make1(options.payload));
 	if (options.set_later != NIL)

@@ -1083,7 +1083,7 @@ is_for_rules(Oid funcid, RaExprKind kind)
 		"address_part", "at_least", "bic_country", "birth_date_agrees", "calendar", "countries_in",
 		"country_agrees", "country_code", "distance_km", "fixed_thresholds", "iban_country",
 		"identifier_forms", "identifier_key", "identifiers_in", "in_list", "is_blocked",
-		"is_trusted", "name_grade", "name_is_comparable", "name_part", "name_score",
+		"is_trusted", "major_units", "name_grade", "name_is_comparable", "name_part", "name_score",
 		"name_score_in_text", "near_limit", "over_limit", "overridden_maximum", "part_of_hit",
 		"period_start", "rare_words", "rescan_on_load", "speed_kmh"
 	};

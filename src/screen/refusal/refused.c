@@ -378,7 +378,8 @@ describe(void *arg)
 		/* features need the row's values, so shorten long texts until the row fits */
 		for (int max = RA_REFUSED_TEXT_MAX; max > 0 && note->isnull[EVENT]; max /= 10)
 		{
-			event = ra_with_currency(ra_row_json(&rs->fs, refusal->row, max), refusal->slot);
+			event = ra_with_currency(&rs->fs, ra_row_json(&rs->fs, refusal->row, max),
+									 refusal->slot);
 			note->text_max = max;
 			put(note, EVENT, JsonbPGetDatum(event));
 		}
@@ -389,7 +390,9 @@ describe(void *arg)
 
 	/* a text longer than NOTE_MAX makes the row too large, so put() omits it */
 	if (event != NULL && ra_clipped_columns(&rs->fs, event, note->text_max) != NULL)
-		put(note, WHOLE, JsonbPGetDatum(ra_with_currency(ra_row_json(&rs->fs, refusal->row, NOTE_MAX), refusal->slot)));
+		put(note, WHOLE,
+			JsonbPGetDatum(ra_with_currency(&rs->fs, ra_row_json(&rs->fs, refusal->row, NOTE_MAX),
+											refusal->slot)));
 	description->draft = refusal->repeated ? NULL : draft_alert(description, note);
 	ra_settings_leave(level);
 	description->note = note;

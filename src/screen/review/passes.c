@@ -46,7 +46,8 @@ ra_apply_pass(RaScreen *screen)
 	if (screen->held && screen->review_key != NULL)
 		return;
 	level = ra_settings_enter();
-	event = ra_with_currency(ra_row_json(&screen->rs->fs, &screen->row, RA_REFUSED_TEXT_MAX), screen->slot);
+	event = ra_row_json(&screen->rs->fs, &screen->row, RA_REFUSED_TEXT_MAX);
+	event = ra_with_currency(&screen->rs->fs, event, screen->slot);
 	ra_settings_leave(level);
 	values[0] = CStringGetTextDatum(screen->rs->fs.name);
 	values[1] = JsonbPGetDatum(event);

@@ -81,7 +81,8 @@ enum
 	OPTION_STREAM_ID = 1, OPTION_ENTITY, OPTION_AMOUNT, OPTION_LABEL, OPTION_LABEL_DELAY,
 	OPTION_REVIEW_WITHIN, OPTION_ON_REVIEW_TIMEOUT, OPTION_SET_LATER, OPTION_LATE_IN_PACKS,
 	OPTION_PAYLOAD, OPTION_AMOUNT_SQL, OPTION_PARTIES, OPTION_PARTY_KINDS, OPTION_LIFECYCLE,
-	OPTION_COLUMNS = OPTION_LIFECYCLE + RA_LIFE_CONDITIONS - 1
+	OPTION_READS_DECISION = OPTION_LIFECYCLE + RA_LIFE_CONDITIONS, OPTION_CURRENCY,
+	OPTION_COLUMNS = OPTION_CURRENCY
 };
 
 enum
@@ -477,6 +478,7 @@ read_options_row(const Datum *values, const bool *nulls)
 
 	row->entity = nulls[OPTION_ENTITY - 1] ? NIL : names_value(values, OPTION_ENTITY);
 	row->amount = nulls[OPTION_AMOUNT - 1] ? NULL : name_value(values, OPTION_AMOUNT);
+	row->currency = nulls[OPTION_CURRENCY - 1] ? NULL : name_value(values, OPTION_CURRENCY);
 	row->label = text_value(values, nulls, OPTION_LABEL);
 	row->payload = nulls[OPTION_PAYLOAD - 1] ? NULL : name_value(values, OPTION_PAYLOAD);
 	row->set_later = nulls[OPTION_SET_LATER - 1] ? NIL : names_value(values, OPTION_SET_LATER);

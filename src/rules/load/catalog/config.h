@@ -53,6 +53,7 @@ typedef struct RaOptionsRow
 {
 	List	   *entity;
 	char	   *amount;			/* name of a column */
+	char	   *currency;		/* likewise */
 	char	   *label;
 	char	   *on_review_timeout;	/* NULL: rows wait for no verdict */
 	Interval	review_within;

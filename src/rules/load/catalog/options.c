@@ -46,6 +46,7 @@ ra_choose_options(RaLoader *loader, const RaVersion *version)
 		return;
 	loader->options = (RaOptionsRow) {
 		.entity = version->entity, .amount = version->amount, .amount_sql = version->amount_sql,
+		.currency = present.currency,
 		.has_lifecycle = present.has_lifecycle && version->reader == NULL
 	};
 	memcpy(loader->options.lifecycle, present.lifecycle, sizeof(present.lifecycle));
@@ -63,6 +64,8 @@ ra_load_options(RaLoader *loader)
 	}
 	if (loader->options.payload != NULL)
 		namestrcpy(&loader->rs->fs.payload, loader->options.payload);
+	if (loader->options.currency != NULL)
+		namestrcpy(&loader->rs->fs.currency, loader->options.currency);
 	if (loader->options.entity != NIL)
 		(void) ra_attempt(BOOTSTRAP_SUPERUSERID, load_entity, loader);
 	if (loader->options.amount != NULL)

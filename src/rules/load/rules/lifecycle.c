@@ -72,16 +72,20 @@ ra_load_lifecycle(RaLoader *loader)
 	RaRuleSet  *rs = loader->rs;
 	RaLifecycle *life = &rs->lifecycle;
 	TupleDesc	desc = RelationGetDescr(loader->names.rel);
-	Form_pg_attribute currency_column = ra_currency_column(desc);
+	Form_pg_attribute currency_column = ra_currency_column(desc, NameStr(rs->fs.currency));
 	List	   *conditions = NIL;
 	List	   *parties = NIL;
 	List	   *currency = NIL;
 	MemoryContext caller;
 	ListCell   *lc;
 
-	/* without a life cycle, the parties are loaded only to record the dependency on their columns */
+	/* without a life cycle, parties and a declared currency are loaded only as dependencies */
 	if (loader->options.has_lifecycle || loader->uses != NULL)
 		parties = ra_load_option(loader, "parties", loader->options.parties, RA_EXPR_ENTITY);
+	if (currency_column != NULL && !currency_column->attgenerated &&
+		(loader->options.has_lifecycle || (loader->uses != NULL && loader->options.currency != NULL)))
+		currency = ra_load_option(loader, "currency",
+								  quote_identifier(NameStr(currency_column->attname)), RA_EXPR_ENTITY);
 	if (!loader->options.has_lifecycle)
 		return;
 	life->declared = true;
@@ -93,9 +97,6 @@ ra_load_lifecycle(RaLoader *loader)
 		life->conditions[i] = (AttrNumber) (loaded != NIL ? linitial_int(loaded) : text != NULL ? -1 : 0);
 		conditions = list_concat(conditions, loaded);
 	}
-	if (currency_column != NULL && !currency_column->attgenerated)
-		currency = ra_load_option(loader, "currency", quote_identifier(NameStr(currency_column->attname)),
-								  RA_EXPR_ENTITY);
 
 	caller = MemoryContextSwitchTo(rs->fs.cxt);
 	life->parties = parties != NIL ? list_copy(parties) : default_parties(rs);

@@ -1,0 +1,78 @@
+-- The unit and the currency of a stream's amount
+SET search_path = risk_alert, public;
+\pset tuples_only on
+\pset format unaligned
+
+-- Minor units follow the currency, in any spelling and type
+CREATE TYPE public.mo_code AS ENUM ('EUR', 'JPY');
+SELECT c, major_units(1999, c) FROM unnest('{EUR,usd,JPY," jpy ",KWD,CLF,points,JP,""}'::text[]) c;
+SELECT major_units(1999, 'JPY'), major_units(1999, 'JPY'::mo_code), major_units(-5, 'kwd'::char(5)), major_units(1, NULL::text) IS NULL;
+
+-- The column of an amount is recognized if the expression only scales it
+SELECT e, m.* FROM unnest(ARRAY['risk_alert.major_units((cents)::numeric, cur)', 'risk_alert.major_units("A b", ''EUR''::text)',
+                                '((cents)::numeric * 0.01)', 'round(((cents)::numeric / 100.0), 2)',
+                                '(cents + fee)', '(risk_alert.major_units(cents, cur) * fx.rate)', '((cents * 0.01) + fee)']) e,
+                   risk_alert_internal._amount_column(NULL, e) m;
+
+-- A table in cents, whose currency is in a column that its name does not give away
+CREATE TABLE public.mo_payouts (id int PRIMARY KEY, customer int, cents bigint, waehrung text, fraud bool, verdict text,
+                                status text CHECK (status IN ('new', 'sent', 'didn''t go')), at timestamptz DEFAULT now());
+CREATE INDEX ON mo_payouts (customer, waehrung, at);
+SELECT column_values('mo_payouts', 'status');
+INSERT INTO mo_payouts VALUES (1, 1, 1999, 'eur', true, NULL, 'sent'), (2, 1, 1, 'EUR', true, NULL, 'sent'),
+                              (3, 2, 5000, 'JPY', true, NULL, 'sent'), (4, 2, 700, 'EUR', true, NULL, 'didn''t go'),
+                              (5, 3, 1500, 'KWD', false, NULL, 'new');
+\set rules '{"event_time": "at", "entity": "customer", "amount": "major_units(cents, waehrung)", "currency": "waehrung", "label": "fraud", "paid": "status = ''sent''", "void": "status = ''didn''''t go''"}'
+SELECT event -> 'id', amount, currency, state FROM preview_stream('mo_payouts', :'rules') ORDER BY 1;
+SELECT FROM import_rules('mo_payouts', :'rules');
+SELECT currency, currency_code IS NULL FROM streams WHERE stream = 'mo_payouts';
+SELECT r -> 'amount', r -> 'currency' FROM stream_rules('mo_payouts') r;
+SELECT money_lost FROM figures('mo_payouts');
+
+-- A limit must not add up these currencies, and has whole units
+\set VERBOSITY terse
+SELECT create_limit('mo_payouts', 'daily', 'customer', 'major_units(cents, waehrung)', '1 day', 100);
+SET client_min_messages = error;
+SELECT create_limit('mo_payouts', 'daily', 'customer, waehrung', 'major_units(cents, waehrung)', '1 day', 100),
+       alter_screen('mo_payouts', timeout => '1 minute');
+INSERT INTO mo_payouts VALUES (6, 4, 10000, 'EUR', false, NULL, 'new');
+INSERT INTO mo_payouts VALUES (7, 5, 101, 'JPY', false, NULL, 'new');
+INSERT INTO mo_payouts VALUES (8, 4, 1, 'EUR', false, NULL, 'new');
+SELECT drain();
+SELECT event_key, amount, currency, fate FROM payment_fates('mo_payouts', event_keys => '{6,7,8}') ORDER BY 1;
+SELECT event_key, amount, currency, fate FROM party_payments('customer', '5') WHERE stream = 'mo_payouts';
+
+-- An approval covers the declared currency
+SELECT alter_screen('mo_payouts', decision_column => 'verdict'), alter_stream('mo_payouts', parties => '{"customer": "customer"}'),
+       create_rule('mo_payouts', 'large', 'cents > 5000', decision => 'review'), drop_limit('mo_payouts', 'daily');
+INSERT INTO mo_payouts VALUES (9, 6, 6000, 'EUR', false, NULL, 'new') RETURNING verdict;
+SELECT drain();
+SELECT event_amount FROM reviews WHERE stream = 'mo_payouts';
+SELECT approve_event('mo_payouts', '9');
+UPDATE mo_payouts SET waehrung = 'CHF', status = 'sent' WHERE id = 9;
+UPDATE mo_payouts SET status = 'sent' WHERE id = 9 RETURNING verdict;
+
+-- A pack takes the amount in whole units
+SELECT FROM install_pack('mo_payouts', 'card_payments', '{"card": "customer"}', backtest => '0');
+SELECT count(*) > 0, bool_and(aggregate ~ 'major_units') FROM features WHERE stream = 'mo_payouts' AND aggregate ~ 'cents';
+
+-- The declaration follows a renamed column, and keeps it from being dropped
+ALTER TABLE mo_payouts RENAME waehrung TO devise;
+SELECT currency, stream_rules(stream) -> 'currency' FROM streams WHERE stream = 'mo_payouts';
+CREATE TABLE public.mo_sales (id int PRIMARY KEY, amount numeric, iso text, at timestamptz DEFAULT now());
+INSERT INTO mo_sales VALUES (1, 5, 'EUR'), (2, 7, 'USD');
+SELECT watch('mo_sales', 'at', amount => 'amount'), alter_stream('mo_sales', currency => 'iso');
+SELECT money_paid FROM figures('mo_sales');
+ALTER TABLE mo_sales DROP iso;
+
+-- One currency for all rows; and what is refused
+SELECT alter_stream('mo_sales', currency => 'chf');
+SELECT currency_code, money_paid FROM streams, figures(stream) WHERE stream = 'mo_sales';
+SELECT FROM import_rules('mo_sales', stream_rules('mo_sales') - 'currency');
+SELECT money_paid FROM figures('mo_sales');
+SELECT alter_stream('mo_sales', currency => 'euros');
+SELECT alter_stream('mo_sales', currency => 'iso, id');
+
+SELECT unwatch('mo_payouts', force => true), unwatch('mo_sales');
+DROP TABLE mo_payouts, mo_sales;
+DROP TYPE mo_code;
