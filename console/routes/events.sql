@@ -8,7 +8,7 @@ WITH found AS MATERIALIZED (
          risk_alert.find_events($1, entity_column => $2, value => $3, event_key => $4, decision => d, rule => $6,
                                 from_time => $7, to_time => $8, after => $9, max_rows => $10, max_scan => 5000) e
     ORDER BY e.event_time DESC, e.source, e.refused_id DESC, e.event_key COLLATE "C" DESC LIMIT COALESCE($10, 50))
-SELECT (f.e).*, p.fate, p.is_fraud, p.verdict FROM found f
+SELECT (f.e).*, p.amount, p.currency, p.fate, p.is_fraud, p.verdict FROM found f
 LEFT JOIN risk_alert_internal._with_fates($1, ARRAY(SELECT e FROM found WHERE source <> 'unsearched'), current_setting('search_path')) p
        ON p.event_time = f.event_time AND COALESCE('r' || p.refused_id, 's' || p.event_key) = COALESCE('r' || f.refused_id, 's' || f.event_key)
 WHERE f.event_time >= ALL (SELECT event_time FROM found WHERE source = 'unsearched')

@@ -12,7 +12,9 @@ SELECT EXISTS (SELECT FROM risk_alert.nodes WHERE host IS NOT NULL AND NOT self)
 
 -- route: read streams()
 SELECT s.stream, s.table_name, s.key, s.event_time, s.review_at, s.deny_at, s.version, s.epoch, s.modified, s.rules,
-       s.entity, s.amount, s.label, s.label_delay, p.parties, s.currency,
+       s.entity, s.label, s.label_delay, p.parties, s.currency, s.currency_code,
+       m.column_name AS amount, m.factor AS amount_factor, COALESCE(s.amount_sql, quote_ident(s.amount)) AS amount_sql,
+       (SELECT risk_alert_internal._currencies()) ? s.stream AS has_currencies,
        ARRAY(SELECT unnest(s.entity)
              UNION SELECT jsonb_object_keys(p.parties)::name
              UNION SELECT unnest(r.entity) FROM risk_alert.rules r WHERE r.stream = s.stream
@@ -35,7 +37,7 @@ SELECT s.stream, s.table_name, s.key, s.event_time, s.review_at, s.deny_at, s.ve
                WHERE t.stream = s.stream AND isfinite(t.last_event_time))::date,
              COALESCE((now() - s.label_delay)::date - 1, current_date)) AS labelled_until,
        current_date AS today
-FROM risk_alert.streams s,
+FROM risk_alert.streams s, risk_alert_internal._amount_column(s.amount, s.amount_sql) m,
      LATERAL (SELECT COALESCE(jsonb_object_agg(path[1], kind), '{}') AS parties
               FROM jsonb_each_text(s.parties) e (name, kind), parse_ident(name) path WHERE cardinality(path) = 1) p
 ORDER BY s.rules DESC, s.stream;

@@ -21,17 +21,40 @@ JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdroppe
 WHERE n.nspname = (parse_ident($1::text))[1] AND c.relname = (parse_ident($1::text))[2]
 ORDER BY a.attnum;
 
--- route: read column_values(table_name, column_name)
-SELECT value FROM risk_alert.column_values($1::regclass, $2) value;
+-- route: read table_profile(table_name)
+SELECT quote_ident(a.attname) AS name, format_type(a.atttypid, NULL) AS type, t.typcategory AS category,
+       ARRAY(SELECT risk_alert.column_values(a.attrelid, quote_ident(a.attname))
+             WHERE t.typcategory IN ('S', 'E', 'B', 'N') AND has_column_privilege(a.attrelid, a.attnum, 'SELECT')) AS values,
+       EXISTS (SELECT FROM pg_constraint k
+               WHERE k.conrelid = a.attrelid AND k.contype IN ('p', 'f') AND a.attnum = ANY (k.conkey)) AS is_link
+FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum;
 
--- route: write watch(table_name, event_time, key, name, entity, amount, label)
-SELECT risk_alert.retry_on_lock(format(
-         'SELECT risk_alert.watch(%L, %L, key => %L, name => %L, entity => %L, amount => %L, label => %L)',
-         $1::text, $2::text, $3::text, $4::text, $5::text, $6::text, $7::text)) AS stream;
+-- route: read preview_stream(table_name, rules)
+SELECT * FROM risk_alert.preview_stream($1::regclass, $2);
+
+-- route: write create_gate(name, columns, parties, amount)
+SELECT stream FROM risk_alert.create_gate($1, $2, $3) stream, risk_alert.alter_stream(stream, amount => $4);
+
+-- route: read minor_units(currencies)
+SELECT currency, factor FROM jsonb_array_elements_text($1) currency, risk_alert.major_units(1, currency) factor
+WHERE factor <> 0.01;
+
+-- The currencies of some payments, and of the first payments of some alerts, on all nodes
+-- route: read currencies(stream, wanted)
+SELECT c.* FROM risk_alert.on_all_nodes(format(
+         $$WITH w AS (SELECT w.alert_id, COALESCE(w.event_key, a.event_key) AS event_key
+                      FROM jsonb_to_recordset(%2$L) w (event_key text, alert_id bigint)
+                      LEFT JOIN risk_alert.alerts a USING (alert_id))
+           SELECT w.*, NULLIF(f.currency, 'unknown') AS currency
+           FROM w JOIN risk_alert.payment_fates(%1$L, event_keys => ARRAY(SELECT event_key FROM w)) f USING (event_key)$$,
+         $1::text, $2::jsonb)),
+     jsonb_to_record(result) c (alert_id bigint, event_key text, currency text);
 
 -- The document is sent as text, so that its numbers keep their type.
 -- route: read stream_rules(stream)
 SELECT risk_alert.stream_rules($1)::text AS rules,
+       (SELECT quote_ident(currency) FROM risk_alert.streams WHERE stream = $1) AS currency,
        (SELECT jsonb_object_agg(severity, concat_ws(' ', NULLIF(d, 0) || CASE d WHEN 1 THEN ' day' ELSE ' days' END,
                                                     NULLIF(h, 0) || CASE h WHEN 1 THEN ' hour' ELSE ' hours' END,
                                                     NULLIF(m, 0) || CASE m WHEN 1 THEN ' minute' ELSE ' minutes' END,

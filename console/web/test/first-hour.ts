@@ -32,11 +32,10 @@ await run({
   },
 
   'the table is watched with its time, entity and amount': async () => {
-    await choice('Entity').selectOption('card_id');
-    await choice('Amount').selectOption('total');
+    await choice('Unit').selectOption('');
+    await choice('Currency').selectOption('EUR');
     await checkBothLooks(ada);
     await button(ada, 'Watch this table').click();
-    await ada.getByRole('link', { name: 'Go on to the rules' }).click();
     await ada.getByRole('link', { name: 'card_payments' }).click();
     assert.equal(
       sql('SELECT stream, event_time, entity, amount, owner FROM risk_alert.streams'),
@@ -158,15 +157,11 @@ await run({
          INSERT INTO payouts VALUES (1, 5, 'new'), (2, 5, 'sent'), (3, 5, 'settled'), (4, 5, 'didn''t go');
          GRANT SELECT, TRIGGER ON payouts TO ada`);
     await ada.goto('/setup?table=public.payouts');
-    await button(ada, 'Watch this table').click();
-    await button(ada, 'Add a life cycle').click();
-    await choice('Status column').selectOption('status');
-    await ada.getByLabel('“sent” means').selectOption('paid');
-    await ada.getByLabel('“settled” means').selectOption('paid');
+    await choice('Currency').selectOption('EUR');
     await ada.getByLabel("“didn't go” means").selectOption('void');
     await checkBothLooks(ada);
-    await submitDialog(ada, 'Save');
-    await button(ada, 'Change the life cycle').waitFor();
+    await button(ada, 'Watch this table').click();
+    await button(ada, 'Add a limit').waitFor();
     sql(`SELECT risk_alert.alter_screen('payouts', decision_column => 'verdict', timeout => '1 minute');
          SELECT risk_alert.create_rule('payouts', 'large', 'amount > 100', decision => 'review')`);
     sql("INSERT INTO payouts VALUES (5, 500, 'new')");

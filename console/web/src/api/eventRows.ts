@@ -3,7 +3,7 @@
 import type { PartyPayment } from './partyRows';
 import type { Alert, Hit, Json, Num, Part } from './rows';
 
-export interface FoundEvent extends Pick<PartyPayment, 'fate' | 'is_fraud' | 'verdict'> {
+export interface FoundEvent extends Pick<PartyPayment, 'amount' | 'currency' | 'fate' | 'is_fraud' | 'verdict'> {
   source: 'stored' | 'refused' | 'unsearched';
   event_key: string | null;
   event_time: string | null;

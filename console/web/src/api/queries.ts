@@ -23,7 +23,7 @@ const LIVE_MS = 5_000;
 
 /** These routes are not read again by themselves: they serve a form, or answer a question that the user has asked. */
 const SNAPSHOTS =
-  /^(slow,(?!figures)|explain_|pack|table|(list|version|proposal)_diff|check_condition|column_values|file_rows|linked_entities|list_entries|search|stream_rules|vocabulary)/;
+  /^(slow,(?!figures)|explain_|pack|table|(list|version|proposal)_diff|check_condition|currencies|minor_units|preview_stream|file_rows|linked_entities|list_entries|search|stream_rules|vocabulary)/;
 
 const startedAt = new WeakMap<object, number>();
 

@@ -33,11 +33,21 @@ export interface Stream {
   modified: boolean | null;
   rules: Num;
   entity: string[] | null;
+  /** The column that has the amount; null if the amount is an expression that does more than scale it */
   amount: string | null;
+  /** What that column is multiplied by; null if that follows the currency */
+  amount_factor: Num | null;
+  /** The amount in whole units */
+  amount_sql: string | null;
   label: string | null;
   label_delay: string | null;
   entity_columns: string[];
+  /** The column that has the currency */
   currency: string | null;
+  /** The currency of all amounts */
+  currency_code: string | null;
+  /** Can its amounts differ in currency? */
+  has_currencies: boolean;
   /** The kinds of party that it declares, by column */
   parties: Partial<Record<string, string>>;
   readable: boolean;
@@ -50,6 +60,7 @@ export interface Stream {
 }
 
 export interface AlertSummary {
+  stream?: string;
   alert_id: Num;
   severity: string;
   entity: string | null;
@@ -320,6 +331,8 @@ export interface TunedRule {
   new_per_thousand: Num | null;
   new_recall: Num | null;
   amount_recall: Num | null;
+  old_per_day: Num | null;
+  new_per_day: Num | null;
   note: string | null;
 }
 

@@ -1,6 +1,6 @@
 // The rows of console/routes/setup.sql.
 
-import type { Num } from './rows';
+import type { Json, Num } from './rows';
 
 export type Kind = 'stream' | 'lifecycle' | 'screen' | 'deadlines' | 'reference' | 'feature' | 'limit' | 'rule';
 export type Options = Partial<Record<string, string>>;
@@ -15,6 +15,8 @@ export interface Configured {
 export interface StreamRules {
   /** The document as JSON */
   rules: string;
+  /** The column that is taken for the currency, also if the document does not name it */
+  currency: string | null;
   deadlines: Options | null;
 }
 
@@ -26,13 +28,30 @@ export interface TableColumn {
   category: string;
 }
 
+export interface ProfiledColumn extends TableColumn {
+  values: string[];
+  /** Is it part of the primary key, or of a foreign key? */
+  is_link: boolean;
+}
+
+interface PreviewRow {
+  event_time: string | null;
+  amount: Num | null;
+  currency: string | null;
+  state: 'paid' | 'open' | 'void' | 'draft';
+  event: Record<string, Json>;
+}
+
 export type Rescanned = Record<'scored' | 'raised' | 'added' | 'known', Num>;
 
 export interface SetupRows {
   tables: { table_name: string; owner: string; stream: string | null; missing_grants: string };
   table_columns: TableColumn;
-  column_values: { value: string };
-  watch: { stream: string };
+  table_profile: ProfiledColumn;
+  preview_stream: PreviewRow;
+  create_gate: { stream: string };
+  minor_units: { currency: string; factor: Num };
+  currencies: { alert_id: Num | null; event_key: string; currency: string | null };
   stream_rules: StreamRules;
   try_limit: unknown;
   import_rules: unknown;

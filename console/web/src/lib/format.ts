@@ -37,22 +37,6 @@ export const smallPercent = formatter({ style: 'percent', maximumSignificantDigi
 
 const significant = formatter({ maximumSignificantDigits: 3 });
 
-/** Rounds a total.  The amount of an event or alert is shown by `amountText`. */
-export function money(value: Figure): string {
-  return Number(value) !== 0 && Math.abs(Number(value)) < 0.01 ? significant(value) : hundredths(value);
-}
-
-/** Formats an amount with all its digits, and at least two decimals. */
-export function amountText(value: Figure): string {
-  const [, whole, fraction = ''] = /^(-?\d+)(?:\.(\d*?)0*)?$/.exec(String(value)) ?? [];
-
-  return whole ? `${count(whole)}.${fraction.padEnd(2, '0')}` : String(value ?? NONE);
-}
-
-/** Reads "1,000" as 1000.  Any other text is returned as it is, so that the database refuses "1,5". */
-export const withoutSeparators = (text: string) =>
-  /^\s*-?[1-9]\d{0,2}(,\d{3})+(\.\d+)?\s*$/.test(text) ? text.replaceAll(',', '') : text;
-
 /** Shortens the long fraction of an average; any other text is returned as it is. */
 export function shorten(text: string): string {
   const parts = /^(-?\d+\.\d\d)(\d{4,})$/.exec(text);
@@ -78,7 +62,7 @@ export function plural(value: Figure, noun: string): string {
 export const capitalise = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** Returns `card_id 7` for `card_id=7`. */
-export const entityText = (entity: string) => entity.replace('=', ' ');
+export const entityText = (entity: string) => entity.replace(/(^|, )([^=,]*)=/g, '$1$2 ');
 
 const dateFormat = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', timeZone: 'UTC' });
 
@@ -105,6 +89,17 @@ export function dateText(time: string | number): string {
   return Number.isNaN(date.getTime())
     ? String(time)
     : date.toLocaleDateString('en-GB', { dateStyle: 'medium', timeZone: 'UTC' });
+}
+
+/** Formats a value of unknown type.  A time without a zone is left as on the clock, unless it is known to be in UTC. */
+export function valueText(value: Json | undefined, isUtc = false): string {
+  const text = jsonText(value);
+  const [, day, time, zone] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d:\d\d)(?:\.\d+)?(Z|[-+][\d:]+)?)?$/.exec(text) ?? [];
+
+  if (!day || !time) return day ? dateText(day) : shorten(text);
+  return zone || isUtc
+    ? timeText(`${day}T${time}${zone?.length === 3 ? `${zone}:00` : (zone ?? 'Z')}`, true)
+    : `${dateText(day)}, ${time}`;
 }
 
 // Days are written as 2026-03-01, and mean the days of the database's time zone.

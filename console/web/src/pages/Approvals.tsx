@@ -19,8 +19,6 @@ import { Ago, Status, Time } from '../ui/values';
 import { PendingActions } from './party/actions';
 import { Examples, Figures, PeriodFields, proposedPeriod, usePeriod } from './workbench/Backtest';
 
-const POLL = { poll: 15_000 };
-
 interface BacktestProps {
   proposal: Proposal;
   stream: Stream;
@@ -225,11 +223,10 @@ function Details({ proposal }: { proposal: Proposal }) {
 }
 
 export function ApprovalsPage({ id }: { id?: string }) {
-  const proposals = useRoute('proposals', {}, POLL);
+  const proposals = useRoute('proposals');
 
-  const chosen = useRoute('proposal', id ? { proposal_id: id } : null, POLL);
+  const chosen = useRoute('proposal', id ? { proposal_id: id } : null);
 
-  useRoute('streams', {}, POLL);
   useTitle('Approvals');
   useFirstChoice(id, proposals.data?.rows[0]?.proposal_id, (first) => navigate(`/approvals/${first}`, true));
   return (

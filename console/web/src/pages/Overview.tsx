@@ -13,13 +13,14 @@ import {
   decimal,
   intervalSpan,
   intervalText,
-  money,
   NONE,
   percent,
   plural,
   ratio,
+  rounded,
   smallPercent,
 } from '../lib/format';
+import { totalText } from '../lib/money';
 import { setParams, useParams } from '../lib/router';
 import { type Colour, DayChart } from '../ui/Chart';
 import { Button, Select } from '../ui/controls';
@@ -50,22 +51,24 @@ const share = (part: Value, rest: Value) => ratio(part, Number(part) + Number(re
 /** Amounts are never added across currencies, so each has its own figures. */
 function moneyMeasures(totals: (Figures | undefined)[]): Measure<Figures>[] {
   const units = [...new Set(totals.flatMap((total) => Object.keys(total?.money_paid ?? {})))].sort();
-  const named = (name: string, unit: string) =>
-    units.length > 1 || /^[A-Z]{3}$/.test(unit) ? `${name}, ${unit}` : name;
+  const named = (name: string, unit: string) => (units.length > 1 ? `${name}, ${unit}` : name);
+
+  // Without a currency, the unit is the stream's name.
+  const format = (unit: string) => (value: Value) => totalText(value, /^[A-Z]{3}$/.test(unit) ? unit : null);
 
   return units.flatMap((unit): Measure<Figures>[] => [
     {
       name: named('Money lost', unit),
       meaning: 'Frauds that were paid',
       of: (t) => t.money_lost[unit] ?? 0,
-      format: money,
+      format: format(unit),
       better: 'less',
     },
     {
       name: named('Money stopped', unit),
       meaning: 'Frauds that were refused or denied',
       of: (t) => t.money_stopped[unit] ?? 0,
-      format: money,
+      format: format(unit),
     },
   ]);
 }
@@ -128,7 +131,7 @@ function Totals<Row>({ now, before, measures }: { now?: Row; before?: Row; measu
       {measures.map(({ name, of, format, better, meaning }) => {
         const [value, earlier] = [now ? of(now) : null, before ? of(before) : null];
         const isShare = format === percent || format === smallPercent;
-        const points = (difference: number) => `${(format === percent ? decimal : money)(100 * difference)} pt`;
+        const points = (difference: number) => `${(format === percent ? decimal : rounded)(100 * difference)} pt`;
 
         return (
           <div key={name}>

@@ -41,12 +41,14 @@ interface FormProps {
   title: string;
   submit: string;
   danger?: boolean;
+  /** Disables the submit button */
+  isLoading?: boolean;
   /** Gets a reader of the fields, which returns null for an empty one.  If it throws, the dialog shows the error. */
   onSubmit: (field: (name: string) => string | null, data: FormData) => Promise<unknown>;
   children: ReactNode;
 }
 
-export function FormDialog({ title, submit, danger, onSubmit, children }: FormProps) {
+export function FormDialog({ title, submit, danger, isLoading, onSubmit, children }: FormProps) {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>(null);
 
@@ -78,7 +80,7 @@ export function FormDialog({ title, submit, danger, onSubmit, children }: FormPr
         {error !== null && <Failure error={error} />}
         <footer>
           <Button onPress={closeDialog}>Cancel</Button>
-          <Button type="submit" look={danger ? 'danger' : 'primary'} aria-busy={busy}>
+          <Button type="submit" look={danger ? 'danger' : 'primary'} aria-busy={busy} disabled={isLoading}>
             {submit}
           </Button>
         </footer>

@@ -70,14 +70,17 @@ my %special = (
 	set_up_sanctions => { stream => 'orders', upgrade => 'false', fields => { party => 'decision' }, propose => 'false' },
 	settle_review => { stream => 'orders', decision => 'deny' },
 	skip_review => { stream => 'orders', event_key => '3' },
-	column_values => { table_name => 'public.payments', column_name => 'amount' },
+	create_gate => { name => 'checkout', columns => 'card text', parties => { card => 'card' }, amount => 'amount' },
+	currencies => { wanted => [ { event_key => '1' }, { alert_id => 1 } ] },
+	minor_units => { currencies => [qw(EUR JPY)] },
+	preview_stream => { table_name => 'public.payments', rules => { event_time => 'created_at', amount => 'amount' } },
+	table_profile => { table_name => 'public.payments' },
 	table_columns => { table_name => 'public.payments' },
 	trust_party => { value => '44' },
 	try_limit => { stream => 'visits',
 		rules => '{"features": [], "rules": [], "limits": [{"name": "few", "entity": "id", "within": "1 day", "maximum": 3, "status": "shadow"}]}' },
 	unwatch => { stream => 'spare' },
 	waiting_payments => { stream => undef, alert_ids => undef },
-	watch => { table_name => 'visits', event_time => 'at', entity => undef },
 	withdraw_clearances => { clearances => [ { name => 'Ann' } ] });
 
 # Routes that fail for all roles here, because they need more than one server and its data, or would undo unseen changes
@@ -100,6 +103,8 @@ CREATE TABLE visits (id int PRIMARY KEY, at date);
 CREATE TABLE spare (LIKE visits INCLUDING ALL);
 SELECT risk_alert.watch('spare', 'at');
 GRANT SELECT, TRIGGER ON payments, visits, spare TO reader, admin, analyst, author;
+GRANT CREATE ON SCHEMA public TO admin;
+CREATE EXTENSION citext;
 SELECT risk_alert.alter_stream('payments', entity => 'card_id', amount => 'amount', label => 'fraud');
 SELECT risk_alert.set_deadline('medium', '1 day');
 SELECT risk_alert.create_list('blocked');

@@ -2,12 +2,15 @@
 
 import { useState } from 'react';
 import { type Query, useRoute } from '../../api/queries';
+import type { Payment } from '../../api/reviewRows';
 import type { Alert, Cell, Rows as RouteRows, Stream } from '../../api/rows';
 import { cannotRead, useStream, useViewer } from '../../api/viewer';
-import { amountText, count, entityText, jsonText, outcomesOf, plural, shorten } from '../../lib/format';
+import { count, entityText, jsonText, outcomesOf, plural, valueText } from '../../lib/format';
+import { moneyText } from '../../lib/money';
 import { alertUrl, entityUrl, Link, linksUrl, useTitle } from '../../lib/router';
 import { Icon } from '../../ui/Icon';
 import { Callout, Denied, Empty } from '../../ui/messages';
+import { Money, useRowAmount } from '../../ui/Money';
 import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { AlertState, Badge, Due, EventTime, Severity, Time } from '../../ui/values';
@@ -22,7 +25,7 @@ import { History } from './History';
 import { Hits } from './Hits';
 import { useNote } from './note';
 import type { Resolution } from './resolve';
-import { hasRefusal, readable, shownEvent, type Subject, subjectsOf } from './subjects';
+import { hasRefusal, shownEvent, type Subject, subjectsOf } from './subjects';
 import { AlertTable, Snoozes, Timeline } from './Timeline';
 import { Why } from './Why';
 
@@ -38,7 +41,7 @@ interface HeadingProps {
   subjects: Subject[];
   links?: string;
   /** What the amount is of, if that is a waiting payment */
-  payment?: { key: string; amount: string | null | undefined; currency: string | null | undefined };
+  payment?: Payment & { present: [amount: string, currency: string] | null };
 }
 
 function Heading({ alert, subjects, links, payment }: HeadingProps) {
@@ -53,7 +56,7 @@ function Heading({ alert, subjects, links, payment }: HeadingProps) {
           <h2>{own ? <Link to={entityUrl(alert.stream, own.column, own.value)}>{title}</Link> : title}</h2>
           <Severity is={alert.severity} />
           <AlertState alert={alert} names={outcomesOf(alert)} />
-          {hasRefusal(alert) && <Badge tone="bad">Refused</Badge>}
+          {hasRefusal(alert) && <Badge>Not stored</Badge>}
         </div>
         <p className="facts">
           <Link to={alertUrl(alert.alert_id)}>Alert {alert.alert_id}</Link>
@@ -75,12 +78,10 @@ function Heading({ alert, subjects, links, payment }: HeadingProps) {
           {links && <Link to={links}>Linked entities</Link>}
         </p>
       </div>
-      {(payment ?? alert).amount && (
+      {(payment?.present ?? (payment ?? alert).amount) && (
         <p className="amount">
-          <strong>
-            {amountText((payment ?? alert).amount)} {payment?.currency}
-          </strong>
-          <span>{payment ? `Payment ${payment.key}` : plural(alert.events, 'event')}</span>
+          <strong>{payment?.present ? moneyText(...payment.present) : <Money of={payment ?? alert} />}</strong>
+          <span>{payment ? `Payment ${payment.event_key}` : plural(alert.events, 'event')}</span>
         </p>
       )}
     </div>
@@ -90,12 +91,16 @@ function Heading({ alert, subjects, links, payment }: HeadingProps) {
 function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: Query<Cell> }) {
   const denied = cannotRead(stream);
   const features = Object.entries(alert.features ?? {}).sort(([a], [b]) => a.localeCompare(b));
+  const money = useRowAmount(stream)(
+    Object.fromEntries(row.data?.rows.map((cell) => [cell.column_name, cell.value]) ?? []),
+  );
   const show = ({ column_name, type, value }: Cell) => {
+    if (money && column_name === stream?.amount) return moneyText(...money);
     if (value === null) return <span className="muted">NULL</span>;
     if (/^timestamp.* with time zone$/.test(type)) return <Time at={value} seconds />;
-    if (column_name === stream?.event_time && type.endsWith('without time zone')) return `${readable(value)} UTC`;
+    if (column_name === stream?.event_time && type.endsWith('without time zone')) return valueText(value, true);
 
-    const text = type === 'boolean' ? String(value === 't') : /^(date|timestamp)/.test(type) ? readable(value) : value;
+    const text = type === 'boolean' ? String(value === 't') : /^(date|timestamp)/.test(type) ? valueText(value) : value;
 
     return stream?.entity_columns.includes(column_name) ? (
       <Link to={entityUrl(alert.stream, column_name, value)}>{text}</Link>
@@ -142,7 +147,7 @@ function EventRow({ alert, stream, row }: { alert: Alert; stream?: Stream; row: 
             {features.map(([name, value]) => (
               <div key={name}>
                 <dt>{name}</dt>
-                <dd title={jsonText(value)}>{readable(shorten(jsonText(value)))}</dd>
+                <dd title={jsonText(value)}>{valueText(value)}</dd>
               </div>
             ))}
           </dl>
@@ -191,7 +196,7 @@ function Activity({ alert, stream, subjects }: { alert: Alert; stream: Stream; s
 }
 
 /** The alerts that other nodes have raised for the same burst.  The buttons act on these too. */
-function SameItem({ others }: { others: Query<RouteRows['alert_item']> }) {
+function SameItem({ stream, others }: { stream: string; others: Query<RouteRows['alert_item']> }) {
   return (
     others.data &&
     others.data.rows.length + others.data.notices.length > 0 && (
@@ -206,7 +211,11 @@ function SameItem({ others }: { others: Query<RouteRows['alert_item']> }) {
                 { title: 'Node', kind: 'wide', cell: (row) => row.node },
                 { title: 'Score', kind: 'number', cell: (row) => row.score },
                 { title: 'Events', kind: 'number', cell: (row) => count(row.events) },
-                { title: 'Amount', kind: 'number', cell: (row) => amountText(row.amount) },
+                {
+                  title: 'Amount',
+                  kind: 'number',
+                  cell: (row) => <Money of={{ stream, amount: row.amount, alert_id: row.item_alert_id }} />,
+                },
               ]}
             />
           )}
@@ -248,9 +257,7 @@ function Details({
     isOther ? { stream: alert.stream, event_key: payment.event_key, max_rows: 1, revision: payment.revision } : null,
   );
   const [found] = other.data?.rows ?? [];
-  const valueOf = (name: string | null | undefined) =>
-    (isOther ? found?.event?.[name ?? ''] : row.data?.rows.find((cell) => cell.column_name === name)?.value) as
-      string | null | undefined;
+  const amountOf = useRowAmount(stream);
   const subjects = subjectsOf(alert, stream, row.data?.rows);
   const cells = row.data?.rows.flatMap(({ column_name: column, value }) => (value === null ? [] : [{ column, value }]));
   const values = cells?.length ? cells : subjects;
@@ -269,13 +276,7 @@ function Details({
           alert={alert}
           subjects={subjects}
           links={links}
-          payment={
-            payment && {
-              key: payment.event_key,
-              amount: valueOf(stream?.amount) ?? payment.amount,
-              currency: valueOf(stream?.currency),
-            }
-          }
+          payment={payment && { ...payment, present: amountOf((isOther ? found?.event : known) ?? null) }}
         />
         {objections.texts.length > 0 && (
           <Callout tone="warning">
@@ -301,8 +302,8 @@ function Details({
         <ReviewsOfAlert alert={alert} source={source} />
         {hasRefusal(alert) ? (
           <Callout tone="info">
-            <strong>The screen has refused {events.every((event) => event.refused) ? 'this' : 'some of this'}.</strong>{' '}
-            A refused payment is not in the table, so only the values that were recorded then can be shown.
+            <strong>The screen has stopped {events.every((event) => event.refused) ? 'this' : 'some of this'}.</strong>{' '}
+            Such a payment is not in the table, so only the values that were recorded then can be shown.
           </Callout>
         ) : (
           stream && alert.event_key && alert.decision === 'deny' && <NoScreen stream={stream} />
@@ -325,7 +326,7 @@ function Details({
                   : alert
               }
             />
-            <SameItem others={others} />
+            <SameItem stream={alert.stream} others={others} />
             <History alert={alert} source={source} note={note} />
           </div>
           <div className="stack">
@@ -341,7 +342,7 @@ function Details({
             {stream?.readable && subjects.length > 0 && <Activity alert={alert} stream={stream} subjects={subjects} />}
             {stream?.readable && subjects[0] && (
               <EventList
-                title={`Refused attempts of this ${subjects[0].column}`}
+                title={`Attempts of this ${subjects[0].column} that were not stored`}
                 stream={stream}
                 filters={{ entity_column: subjects[0].column, value: subjects[0].value, decision: 'refused' }}
                 pageSize={5}
@@ -364,13 +365,17 @@ function Details({
                       kind: 'wide',
                       cell: (event) => (
                         <>
-                          {event.event_key} {event.refused && <Badge tone="bad">Refused</Badge>}
+                          {event.event_key} {event.refused && <Badge>Not stored</Badge>}
                         </>
                       ),
                     },
                     { title: 'Time', cell: (event) => <EventTime at={event.event_time} stream={stream} /> },
                     { title: 'Score', kind: 'number', cell: (event) => event.score },
-                    { title: 'Amount', kind: 'number', cell: (event) => amountText(event.amount) },
+                    {
+                      title: 'Amount',
+                      kind: 'number',
+                      cell: (event) => <Money of={{ ...event, stream: alert.stream }} />,
+                    },
                   ]}
                 />
               </Panel>

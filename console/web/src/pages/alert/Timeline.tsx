@@ -4,11 +4,13 @@ import { type OutcomeNames, resolvedIds, useOutcomeNames } from '../../api/outco
 import { ALERT_ROUTES } from '../../api/queries';
 import type { AlertSummary, EntityEvent, Snooze, Stream } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
-import { amountText, compact, dateText, jsonText, timeText } from '../../lib/format';
+import { compact, dateText, timeText } from '../../lib/format';
+import { moneyText } from '../../lib/money';
 import { alertUrl, Link, navigate } from '../../lib/router';
 import { axis, Chart, type Colour } from '../../ui/Chart';
 import { Button } from '../../ui/controls';
 import { Callout } from '../../ui/messages';
+import { Money, useRowAmount } from '../../ui/Money';
 import { Table } from '../../ui/Table';
 import { perform, toastError } from '../../ui/toast';
 import { Ago, AlertState, Time } from '../../ui/values';
@@ -60,7 +62,8 @@ export function Timeline({
   current?: string;
   height: number;
 }) {
-  const column = events.some((event) => event.event[stream.amount ?? ''] != null) ? stream.amount : null;
+  const amountOf = useRowAmount(stream);
+  const hasAmounts = events.some(({ event }) => amountOf(event));
   const namesOf = useOutcomeNames(resolvedIds(events));
   const kindOf = (event: EntityEvent) => kindOfEvent(event, namesOf(event.alert_id), current);
   const kinds = KINDS.filter(([name]) => events.some((event) => kindOf(event) === name));
@@ -71,15 +74,15 @@ export function Timeline({
     return date.getTime() + (stream.dated ? date.getTimezoneOffset() * 60_000 : 0);
   };
   const point = (event: EntityEvent) => ({
-    value: [placeOf(event.event_time), Number(column ? event.event[column] : event.score)],
-    text: column ? amountText(jsonText(event.event[column])) : `Score ${event.score ?? 0}`,
+    value: [placeOf(event.event_time), Number(hasAmounts ? amountOf(event.event)?.[0] : event.score)],
+    text: hasAmounts ? moneyText(amountOf(event.event)?.[0], amountOf(event.event)?.[1]) : `Score ${event.score ?? 0}`,
     time: event.event_time,
     alert: event.alert_id,
   });
 
   return (
     <Chart
-      label={`${column ?? 'Score'} of ${events.length} events over time`}
+      label={`${hasAmounts ? stream.amount : 'Score'} of ${events.length} events over time`}
       height={height}
       legend={kinds}
       onPick={(data) => {
@@ -135,7 +138,7 @@ export function AlertTable({ alerts }: { alerts: AlertSummary[] }) {
           ),
         },
         { title: 'Raised', minor: true, cell: (alert) => <Ago at={alert.raised_at} /> },
-        { title: 'Amount', kind: 'number', cell: (alert) => amountText(alert.amount) },
+        { title: 'Amount', kind: 'number', cell: (alert) => <Money of={alert} /> },
         { title: 'State', cell: (alert) => <AlertState alert={alert} names={namesOf(alert.alert_id)} /> },
       ]}
     />

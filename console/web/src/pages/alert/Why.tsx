@@ -3,14 +3,14 @@
 import { useRoute } from '../../api/queries';
 import type { Alert, Json, Part } from '../../api/rows';
 import { cannotRead, useStream } from '../../api/viewer';
-import { count, jsonText, shorten } from '../../lib/format';
+import { count, jsonText, shorten, valueText } from '../../lib/format';
 import { Link } from '../../lib/router';
 import { Icon } from '../../ui/Icon';
 import { Panel, Rows } from '../../ui/Panel';
 import { Condition } from '../../ui/Sql';
 import { Badge } from '../../ui/values';
-import { valueText } from '../events/values';
 import { useDescriptions } from '../rules/descriptions';
+import { useLimitFormat } from '../rules/Limits';
 import { findsText } from '../sanctions/Checks';
 import { tuneUrl } from './Actions';
 import { hasRefusal, shownEvent } from './subjects';
@@ -119,6 +119,7 @@ export function useGeneratedText(stream: string) {
 /** Shows the parts of one rule's condition.  A condition without AND or OR is its own only part. */
 export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
   const generatedText = useGeneratedText(stream);
+  const format = useLimitFormat(stream, parts[0]?.rule ?? '');
   const all = parts.filter(
     ({ part }) => parts.length === 1 || (part !== '' && !parts.some((other) => other.part?.startsWith(`${part}.`))),
   );
@@ -134,7 +135,7 @@ export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
       <>
         <p className="muted">
           {whole.actual !== null && whole.threshold !== null
-            ? `Used with this payment: ${shorten(whole.actual)}. Usual maximum: ${shorten(whole.threshold)}.`
+            ? `Used with this payment: ${format(whole.actual)}. Usual maximum: ${format(whole.threshold)}.`
             : whole.holds === false
               ? 'It does not apply.'
               : words}

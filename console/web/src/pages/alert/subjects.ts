@@ -1,12 +1,4 @@
 import type { Alert, Cell, Stream } from '../../api/rows';
-import { dateText, timeText } from '../../lib/format';
-
-/** Formats a text that is a date or a time.  A time without a zone is shown as it is stored. */
-export function readable(text: string): string {
-  const [, day, time, zone] = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d:\d\d)(?:\.\d+)?([+-][\d:]+)?)?$/.exec(text) ?? [];
-
-  return !day ? text : zone ? timeText(text, true) : dateText(day) + (time ? `, ${time}` : '');
-}
 
 /** A value that identifies somebody or something, such as a card */
 export interface Subject {

@@ -65,7 +65,7 @@ export function AuditPage() {
   const end = isDay(until) ? new Date(`${addDays(until, 1)}T00:00`).toISOString() : null;
   const since = isDay(from) ? new Date(`${from}T00:00`).toISOString() : null;
   const filters = { of_kind: kind, of_role: role?.trim(), since };
-  const log = useRoute('audit_log', { ...filters, before: before ?? end, max_rows: PAGE_ROWS }, { poll: 30_000 });
+  const log = useRoute('audit_log', { ...filters, before: before ?? end, max_rows: PAGE_ROWS });
   const namesOf = useOutcomeNames(
     log.data?.rows.flatMap((line) => (line.kind === 'alert' && line.action === 'resolved' ? line.object : [])) ?? [],
   );

@@ -6,10 +6,11 @@ import { resolvedIds, useOutcomeNames } from '../../api/outcomes';
 import { type Query, useRoute } from '../../api/queries';
 import { cannotConfigure, cannotWork, useViewer } from '../../api/viewer';
 import { download } from '../../lib/download';
-import { amountText, count, entityText, NONE, plural } from '../../lib/format';
+import { count, entityText, NONE, plural } from '../../lib/format';
 import { alertUrl, Link } from '../../lib/router';
 import { Button } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
+import { Money } from '../../ui/Money';
 import { Page } from '../../ui/Page';
 import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
@@ -125,7 +126,7 @@ function Alerts({ shown, source }: { shown: CaseDetails; source: Query }) {
           { title: 'Reason', kind: 'wide', cell: (alert) => alert.reason },
           { title: 'Raised', minor: true, cell: (alert) => <Time at={alert.raised_at} /> },
           { title: 'Events', kind: 'number', minor: true, cell: (alert) => count(alert.events) },
-          { title: 'Amount', kind: 'number', cell: (alert) => amountText(alert.amount) },
+          { title: 'Amount', kind: 'number', cell: (alert) => <Money of={alert} /> },
           { title: 'State', cell: (alert) => <AlertState alert={alert} names={namesOf(alert.alert_id)} /> },
           analyst &&
             !shown.outcome && {
@@ -166,7 +167,11 @@ export function CasePage({ id }: { id: string }) {
                   <span>{shown.assignee ? `assigned to ${shown.assignee}` : 'unassigned'}</span>
                   <span>{plural(shown.alerts.length, 'alert')}</span>
                   <span>{plural(shown.events, 'event')}</span>
-                  {shown.amount && <span>amount {amountText(shown.amount)}</span>}
+                  {shown.amount && (
+                    <span>
+                      amount <Money of={{ ...shown.alerts[0], amount: shown.amount }} />
+                    </span>
+                  )}
                   {shown.external_id && <span>external id {shown.external_id}</span>}
                 </p>
               </div>

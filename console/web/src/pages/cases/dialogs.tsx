@@ -4,9 +4,10 @@ import { useState } from 'react';
 import type { CaseDetails } from '../../api/caseRows';
 import { useRoute } from '../../api/queries';
 import { useViewer } from '../../api/viewer';
-import { amountText, plural } from '../../lib/format';
+import { plural } from '../../lib/format';
 import { Field, Select } from '../../ui/controls';
 import { FormDialog } from '../../ui/Dialog';
+import { Money } from '../../ui/Money';
 import { perform } from '../../ui/toast';
 import { useNote } from '../alert/note';
 import { WaitingWarning } from '../reviews/verdict';
@@ -68,8 +69,13 @@ export function CloseCase({ shown }: { shown: CaseDetails }) {
     >
       <p className="muted">
         It has {plural(shown.alerts.length, 'alert')} with {plural(shown.events, 'event')}
-        {shown.amount && ` and an amount of ${amountText(shown.amount)}`}.
-        {unresolved.length > 0 && ` Closing resolves ${plural(unresolved.length, 'alert')}.`}
+        {shown.amount && (
+          <>
+            {' '}
+            and an amount of <Money of={{ ...shown.alerts[0], amount: shown.amount }} />
+          </>
+        )}
+        .{unresolved.length > 0 && ` Closing resolves ${plural(unresolved.length, 'alert')}.`}
         {others.size > 0 && ` ${[...others].join(' and ')} may be working on it.`}
       </p>
       <WaitingWarning alerts={shown.alerts.map((alert) => alert.alert_id)} />

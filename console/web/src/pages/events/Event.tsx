@@ -19,7 +19,7 @@ import { AddToCase } from '../cases/OfAlert';
 import { describeAction } from '../party/actions';
 import { PassOnce, ReportFraud } from '../party/dialogs';
 import { NoScreen } from '../setup/refusals';
-import { Decision, FateBadge, Values, valueText, Verdict } from './values';
+import { Decision, FateBadge, Values, Verdict } from './values';
 
 const ORIGINS = {
   screen: 'The screen wrote this decision into the row.',

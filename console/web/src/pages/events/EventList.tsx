@@ -9,6 +9,7 @@ import type { Stream } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
 import type { Line } from '../../lib/csv';
 import { NONE } from '../../lib/format';
+import { moneyText } from '../../lib/money';
 import { alertUrl, Link } from '../../lib/router';
 import { Button } from '../../ui/controls';
 import { exportAll } from '../../ui/Export';
@@ -73,13 +74,21 @@ function columnsOf(stream: Stream, searched: string | undefined): Column<FoundEv
         </>
       ),
     },
-    ...[...entities.slice(0, searched ? 1 : 3), ...(stream.amount ? [stream.amount] : [])].map(
-      (name): Column<FoundEvent> => ({
+    ...entities
+      .slice(0, searched ? 1 : 3)
+      .map((name): Column<FoundEvent> => ({
         title: name,
-        kind: name === stream.amount ? 'number' : undefined,
         cell: (row) => <Value stream={stream} name={name} value={row.event?.[name]} />,
-      }),
-    ),
+      })),
+    ...(stream.amount_sql
+      ? [
+          {
+            title: 'Amount',
+            kind: 'number',
+            cell: (row) => moneyText(row.amount, row.currency),
+          } satisfies Column<FoundEvent>,
+        ]
+      : []),
     { title: 'Alert', cell: ({ alert_id }) => alert_id && <Link to={alertUrl(alert_id)}>{alert_id}</Link> },
   ];
 }
@@ -131,7 +140,7 @@ export function EventList({ title, stream, filters, pageSize, optional, brief }:
           label={title}
           rows={rows}
           columns={columnsOf(stream, filters.entity_column).filter(
-            (column) => !brief || ['Time', 'Why', stream.amount].includes(column.title),
+            (column) => !brief || ['Time', 'Why', 'Amount'].includes(column.title),
           )}
           exportAll={async () =>
             exportAll(

@@ -3,8 +3,10 @@
 import type { FoundEvent } from '../../api/eventRows';
 import type { Fate, PartyPayment } from '../../api/partyRows';
 import type { Json, Stream } from '../../api/rows';
-import { amountText, capitalise, dateText, jsonText, NONE, shorten, timeText } from '../../lib/format';
+import { capitalise, jsonText, NONE, timeText, valueText } from '../../lib/format';
+import { moneyText } from '../../lib/money';
 import { entityUrl, Link, url } from '../../lib/router';
+import { useRowAmount } from '../../ui/Money';
 import { Badge, type Tone } from '../../ui/values';
 
 export const eventUrl = (stream: string, event: { event_key: string | null; refused_id?: string | null }) =>
@@ -45,17 +47,6 @@ export function Verdict({ of: { verdict } }: { of: Pick<PartyPayment, 'verdict'>
   );
 }
 
-/** Formats a value of unknown type.  A time without a zone is left as on the clock, unless it is known to be in UTC. */
-export function valueText(value: Json | undefined, isUtc = false): string {
-  const text = jsonText(value);
-  const [, day, time, zone] = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d+)?(Z|[-+][\d:]+)?$/.exec(text) ?? [];
-
-  if (!day) return shorten(text);
-  return zone || isUtc
-    ? timeText(`${day}T${time}${zone?.length === 3 ? `${zone}:00` : (zone ?? 'Z')}`, true)
-    : `${dateText(day)}, ${time}`;
-}
-
 export function Decision({ of }: { of: Partial<FoundEvent> }) {
   if (of.source === 'refused') return <span className="muted">Not stored</span>;
   if (!of.decision) return <span className="muted">None visible</span>;
@@ -74,7 +65,6 @@ export function Value({ stream, name, value }: { stream: Stream; name: string; v
   const text = jsonText(value);
 
   if (value == null) return NONE;
-  if (name === stream.amount) return amountText(text);
   return stream.entity_columns.includes(name) ? (
     <Link className="value" to={entityUrl(stream.stream, name, text)}>
       {text}
@@ -88,6 +78,8 @@ export function Value({ stream, name, value }: { stream: Stream; name: string; v
 
 /** Names with their values.  Those that are entities of the `stream` are links. */
 export function Values({ of, stream }: { of: Record<string, Json> | null; stream?: Stream }) {
+  const money = useRowAmount(stream)(of);
+
   return (
     <dl className="values single">
       {Object.entries(of ?? {})
@@ -98,6 +90,8 @@ export function Values({ of, stream }: { of: Record<string, Json> | null; stream
             <dd>
               {stream?.entity_columns.includes(name) ? (
                 <Value {...{ stream, name, value }} />
+              ) : money && name === stream?.amount ? (
+                moneyText(...money)
               ) : (
                 valueText(value, name === stream?.event_time)
               )}

@@ -82,7 +82,7 @@ function Found({ stream, column, value, rows, source }: Props & { rows: LinkedEn
             {[...ring, ...ring.slice(0, 1)].map((node) => node.value).join(' → ')}
           </Callout>
         )}
-        <Picture graph={graph} ring={ring} nameOf={nameOf} onPick={(node) => navigate(urlOf(node))} />
+        <Picture stream={stream} graph={graph} ring={ring} nameOf={nameOf} onPick={(node) => navigate(urlOf(node))} />
         <p className="muted small inset">
           {column} {value} has an outline. Click another entity to start from there.
           {rows.some((node) => node.has_more) && ' The search stopped before it had followed every link.'}

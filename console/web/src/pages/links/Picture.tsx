@@ -3,7 +3,9 @@
 import type { EChartsOption } from 'echarts';
 import { useCallback, useMemo } from 'react';
 import type { LinkedEntity } from '../../api/reviewRows';
-import { money, plural } from '../../lib/format';
+import type { Stream } from '../../api/rows';
+import { plural } from '../../lib/format';
+import { totalText } from '../../lib/money';
 import { Chart, type Colour, type Palette } from '../../ui/Chart';
 import { type Edge, type Graph, idOf, layOut } from './graph';
 
@@ -33,20 +35,21 @@ function describeNode(node: LinkedEntity): string {
   );
 }
 
-function describeEdge({ from, to, pays, events, amount }: Edge): string {
-  const total = amount ? `, ${money(amount)} in all` : '';
+function describeEdge({ from, to, pays, events, amount }: Edge, stream: Stream): string {
+  const total = amount && !stream.has_currencies ? `, ${totalText(amount, stream.currency_code)} in all` : '';
 
   return `${from.value} ${pays ? 'paid' : 'with'} ${to.value}\n${plural(events, 'event')}${total}`;
 }
 
 interface Props {
+  stream: Stream;
   graph: Graph;
   ring?: LinkedEntity[];
   nameOf: (node: LinkedEntity) => string;
   onPick: (node: LinkedEntity) => void;
 }
 
-export function Picture({ graph, ring, nameOf, onPick }: Props) {
+export function Picture({ stream, graph, ring, nameOf, onPick }: Props) {
   const { nodes, edges } = graph;
   const isNarrow = matchMedia('(max-width: 900px)').matches;
 
@@ -105,7 +108,7 @@ export function Picture({ graph, ring, nameOf, onPick }: Props) {
         links: edges.map((edge) => ({
           source: idOf(edge.from),
           target: idOf(edge.to),
-          text: describeEdge(edge),
+          text: describeEdge(edge, stream),
           symbol: ['none', edge.pays ? 'arrow' : 'none'],
           symbolSize: isInRing(edge, ring) ? 13 : 7,
           lineStyle: {

@@ -2,17 +2,21 @@
 
 import type { Party, PartyLimit } from '../../api/partyRows';
 import type { Query } from '../../api/queries';
-import { cannotWork, useViewer } from '../../api/viewer';
-import { ratio, rounded } from '../../lib/format';
+import { cannotWork, useStream, useViewer } from '../../api/viewer';
+import { ratio } from '../../lib/format';
 import { Button } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
 import { OptionalPanel } from '../../ui/Panel';
 import { Time } from '../../ui/values';
+import { useLimitFormat } from '../rules/Limits';
 import { OverrideLimit } from './dialogs';
 
 function Room({ limit, party }: { limit: PartyLimit; party: Party }) {
   const viewer = useViewer();
   const { stream, name, entity, maximum, used, left, frees_at, overridden, until } = limit;
+  const { currency: column, currency_code } = useStream(stream) ?? {};
+  const currency = currency_code ?? entity[column ?? ''];
+  const format = useLimitFormat(stream, name);
 
   // A limit can be for the party's owner, or for the party in one currency.
   const scope = Object.entries(entity)
@@ -28,7 +32,9 @@ function Room({ limit, party }: { limit: PartyLimit; party: Party }) {
         <Button
           aria-label={`Change limit ${name}`}
           denied={cannotWork(viewer)}
-          onPress={() => openDialog(<OverrideLimit limit={limit} />)}
+          onPress={() =>
+            openDialog(<OverrideLimit limit={limit} present={format(maximum, currency)} currency={currency} />)
+          }
         >
           Change
         </Button>
@@ -37,7 +43,7 @@ function Room({ limit, party }: { limit: PartyLimit; party: Party }) {
         <div className="points" style={{ width: `${Math.min(100, 100 * (ratio(used, maximum) ?? 1))}%` }} />
       </div>
       <p>
-        {rounded(used)} used, <strong>{rounded(left)} left</strong> of {rounded(maximum)}
+        {format(used, currency)} used, <strong>{format(left, currency)} left</strong> of {format(maximum, currency)}
       </p>
       {overridden && (
         <p className="muted small">

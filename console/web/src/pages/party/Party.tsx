@@ -5,7 +5,7 @@ import type { Party, PartyAction } from '../../api/partyRows';
 import { useRoute } from '../../api/queries';
 import type { EntityEvent, Stream } from '../../api/rows';
 import { cannotRead, cannotWork, useViewer } from '../../api/viewer';
-import { capitalise, intervalText, jsonText, plural, shorten } from '../../lib/format';
+import { capitalise, intervalText, jsonText, plural, valueText } from '../../lib/format';
 import { changedUrl, entityUrl, Link, url, useParams } from '../../lib/router';
 import { Button, Tabs } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
@@ -14,7 +14,6 @@ import { Page, WithStream } from '../../ui/Page';
 import { OptionalPanel, Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { Badge, Time } from '../../ui/values';
-import { readable } from '../alert/subjects';
 import { AlertTable, Snoozes, Timeline } from '../alert/Timeline';
 import { AddToCase } from '../cases/OfAlert';
 import { Values } from '../events/values';
@@ -161,7 +160,7 @@ function Activity({ stream, column, value }: Props) {
                       {feature.feature}
                       {feature.include_current && <small> with that event</small>}
                     </dt>
-                    <dd>{readable(shorten(feature.value ?? 'NULL'))}</dd>
+                    <dd>{valueText(feature.value)}</dd>
                   </div>
                 ))}
               </dl>

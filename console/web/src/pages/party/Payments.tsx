@@ -4,7 +4,8 @@ import { useState } from 'react';
 import type { Party, PartyPayment } from '../../api/partyRows';
 import { useRoute } from '../../api/queries';
 import { useStream, useViewer } from '../../api/viewer';
-import { amountText, jsonText, NONE } from '../../lib/format';
+import { jsonText } from '../../lib/format';
+import { moneyText } from '../../lib/money';
 import { alertUrl, Link } from '../../lib/router';
 import { Button } from '../../ui/controls';
 import { Panel, Rows } from '../../ui/Panel';
@@ -58,11 +59,7 @@ export function Payments({ party }: { party: Party }) {
                 },
                 streams.length > 1 && { title: 'Stream', cell: (row) => row.stream },
                 { title: 'With', cell: (row) => <OtherSide payment={row} party={party} /> },
-                {
-                  title: 'Amount',
-                  kind: 'number',
-                  cell: ({ amount, currency }) => (amount ? `${amountText(amount)} ${currency ?? ''}`.trim() : NONE),
-                },
+                { title: 'Amount', kind: 'number', cell: ({ amount, currency }) => moneyText(amount, currency) },
                 { title: 'Fate', cell: (row) => <FateBadge of={row} /> },
                 {
                   title: 'Why',

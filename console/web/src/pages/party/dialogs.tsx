@@ -5,16 +5,13 @@ import type { Params } from '../../api/client';
 import type { Party, PartyAction, PartyLimit } from '../../api/partyRows';
 import { PARTY_ROUTES } from '../../api/queries';
 import { cannotWork, useViewer } from '../../api/viewer';
-import { rounded, withoutSeparators } from '../../lib/format';
 import { Button, Field, type Option, Select } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
+import { NumberInput } from '../../ui/NumberInput';
 import { perform } from '../../ui/toast';
 
 const DURATIONS = ['1 hour', '1 day', '7 days', '30 days', '1 year'];
 const OR_FOR_GOOD: Option[] = [...DURATIONS, ['', 'No expiry']];
-
-/** In much of the world, 1.000 means a thousand, so that form is not accepted. */
-const NUMBER = String.raw`(?![1-9]\d{0,2}\.\d{3}$)(\d+|\d{1,3}(,\d{3})+)(\.\d+)?`;
 
 interface Props {
   title: string;
@@ -57,7 +54,14 @@ function ActionDialog({ title, submit, route, params, done, duration, children }
   );
 }
 
-export function OverrideLimit({ limit: { stream, name, entity, maximum, overridden } }: { limit: PartyLimit }) {
+interface OverrideProps {
+  limit: PartyLimit;
+  /** The present maximum, formatted */
+  present: string;
+  currency?: string | null;
+}
+
+export function OverrideLimit({ limit: { stream, name, entity, overridden }, present, currency }: OverrideProps) {
   const whose = Object.entries(entity)
     .map((part) => part.join(' '))
     .join(', ');
@@ -70,22 +74,13 @@ export function OverrideLimit({ limit: { stream, name, entity, maximum, overridd
       params={(field) => {
         const typed = field('maximum');
 
-        return { stream, name, entity, ...(typed ? { maximum: withoutSeparators(typed) } : { duration: null }) };
+        return { stream, name, entity, ...(typed ? { maximum: typed } : { duration: null }) };
       }}
       done="The limit is changed."
       duration="1 day"
     >
-      <Field
-        label="Maximum"
-        hint={`It is ${rounded(maximum)} now.${overridden ? ' Leave it empty for the usual one.' : ''}`}
-      >
-        <input
-          name="maximum"
-          inputMode="decimal"
-          pattern={NUMBER}
-          title="A number such as 1500, 1,500 or 1500.50"
-          required={!overridden}
-        />
+      <Field label="Maximum" hint={`It is ${present} now.${overridden ? ' Leave it empty for the usual one.' : ''}`}>
+        <NumberInput name="maximum" currency={currency} required={!overridden} />
       </Field>
     </ActionDialog>
   );

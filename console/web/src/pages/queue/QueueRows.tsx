@@ -2,8 +2,9 @@ import { useEffect, useRef } from 'react';
 import { type OutcomeNames, resolvedIds, useOutcomeNames } from '../../api/outcomes';
 import type { QueueRow } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
-import { amountText, entityText, plural } from '../../lib/format';
+import { entityText, plural } from '../../lib/format';
 import { changedUrl, Link, useParams } from '../../lib/router';
+import { Money } from '../../ui/Money';
 import { Ago, Badge, Due, OutcomeBadge, Severity } from '../../ui/values';
 
 export interface Selection {
@@ -68,7 +69,7 @@ function Row({
           <strong className="clip">{row.entity ? entityText(row.entity) : (row.lead_rule ?? row.stream)}</strong>
           <Severity is={row.severity} />
           {row.events !== '1' && row.events !== '0' && <span className="muted">{plural(row.events, 'event')}</span>}
-          <strong className="end">{row.amount && amountText(row.amount)}</strong>
+          <strong className="end">{row.amount && <Money of={row} />}</strong>
         </span>
         <span className="line muted">
           <span className="clip grow">{row.reason}</span>

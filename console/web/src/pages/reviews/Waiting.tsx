@@ -5,10 +5,11 @@ import { type Query, refresh } from '../../api/queries';
 import type { Review } from '../../api/reviewRows';
 import type { Alert, Rows as RouteRows } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
-import { amountText, capitalise, count, entityText } from '../../lib/format';
+import { capitalise, count, entityText } from '../../lib/format';
 import { changedUrl, Link } from '../../lib/router';
 import { Button } from '../../ui/controls';
 import { Failure, Notices } from '../../ui/messages';
+import { Money } from '../../ui/Money';
 import { Panel } from '../../ui/Panel';
 import { Badge } from '../../ui/values';
 import { eventUrl } from '../events/values';
@@ -40,7 +41,7 @@ function WaitingRow({ row, current }: { row: Waiting; current: boolean }) {
           <strong className="clip">{row.entity ? entityText(row.entity) : row.stream}</strong>
           {row.claimed_by && row.claimed_by !== user && <Badge tone="accent">{row.claimed_by}</Badge>}
           {row.first_approver && <Badge tone="accent">1 of 2 approvals</Badge>}
-          <strong className="end">{row.amount && amountText(row.amount)}</strong>
+          <strong className="end">{row.amount && <Money of={row} />}</strong>
         </span>
         <span className="line muted">
           <span className="clip grow">Payment {row.event_key}</span>
@@ -102,7 +103,7 @@ export function BarePayment({ payment, onNext }: { payment: Waiting; onNext: () 
       <header>
         <h2>
           <Link to={eventUrl(payment.stream, payment)}>Payment {payment.event_key}</Link>{' '}
-          {payment.amount && amountText(payment.amount)}
+          {payment.amount && <Money of={payment} />}
         </h2>
         <Deadline of={payment} />
         <Decision payment={payment} onNext={onNext} />
@@ -128,7 +129,11 @@ export function ReviewsOfAlert({ alert, source }: { alert: Alert; source: Query 
         {shown.map((review) => (
           <li key={review.event_key} className="row wrap" aria-current={review === current || undefined}>
             <Link to={eventUrl(review.stream, review)}>Payment {review.event_key}</Link>
-            {review.amount && <strong>{amountText(review.amount)}</strong>}
+            {review.amount && (
+              <strong>
+                <Money of={review} />
+              </strong>
+            )}
             {review.state === 'waiting' ? (
               <>
                 <span className="grow">

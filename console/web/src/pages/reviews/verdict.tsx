@@ -6,12 +6,13 @@ import { ALERT_ROUTES, QUEUE_ROUTES, refresh, useRoute } from '../../api/queries
 import type { Payment, Review, Verdict } from '../../api/reviewRows';
 import type { Alert } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
-import { amountText, capitalise, plural, span, timeText } from '../../lib/format';
+import { capitalise, plural, span, timeText } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
 import { setParams, useParams } from '../../lib/router';
 import { Button, Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Callout, NoticeText } from '../../ui/messages';
+import { useMoney } from '../../ui/Money';
 import { toast, toastError, undoStack, write } from '../../ui/toast';
 import { Badge } from '../../ui/values';
 import { NoteField } from '../alert/note';
@@ -61,8 +62,13 @@ export function useOpenPayment(alert: Alert): Review | undefined {
   return waiting.find(({ event_key }) => event_key === (payment ?? first));
 }
 
-const paymentText = ({ event_key, amount }: Payment) =>
-  `payment ${event_key}${amount ? ` of ${amountText(amount)}` : ''}`;
+function usePaymentText(payment: Payment): string {
+  const money = useMoney(payment);
+
+  return `payment ${payment.event_key}${payment.amount ? ` of ${money}` : ''}`;
+}
+
+const PaymentText = ({ of }: { of: Payment }) => usePaymentText(of);
 
 /** The time that is left, and what happens then */
 export function Deadline({ of: { deadline, on_timeout } }: { of: Payment }) {
@@ -119,6 +125,7 @@ interface Props {
 }
 
 export function Decision({ payment, note = null, hasHits, isLoading, onDecided, onNext }: Props) {
+  const described = usePaymentText(payment);
   const viewer = useViewer();
   const denied = cannotWork(viewer);
   const holder = useClaim(payment);
@@ -150,7 +157,7 @@ export function Decision({ payment, note = null, hasHits, isLoading, onDecided, 
           : `is ${PAST[decision]}${rows[0]?.decided ? '' : ' already'}`;
 
       claimed = undefined;
-      toast({ message: `${capitalise(paymentText(payment))} ${result}.`, notices, sql });
+      toast({ message: `${capitalise(described)} ${result}.`, notices, sql });
       onDecided?.();
       await onNext?.();
     } catch (error) {
@@ -175,7 +182,7 @@ export function Decision({ payment, note = null, hasHits, isLoading, onDecided, 
   function askForNote() {
     openDialog(
       <FormDialog
-        title={`Approve ${paymentText(payment)}`}
+        title={`Approve ${described}`}
         submit="Approve"
         onSubmit={(field) => settle('approve', field('note'))}
       >
@@ -194,7 +201,7 @@ export function Decision({ payment, note = null, hasHits, isLoading, onDecided, 
   }
 
   return (
-    <span className="row wrap" role="group" aria-label={capitalise(paymentText(payment))}>
+    <span className="row wrap" role="group" aria-label={capitalise(described)}>
       {(['approve', 'deny'] as const).map((verdict) => (
         <Button
           key={verdict}
@@ -237,7 +244,7 @@ export function WaitingWarning({ alerts }: { alerts: string[] }) {
           Resolving an alert neither approves nor denies a payment.
         </p>
         <p>
-          {isOne ? 'It' : 'The first'} is {paymentText(first)}: <Deadline of={first} />.
+          {isOne ? 'It' : 'The first'} is <PaymentText of={first} />: <Deadline of={first} />.
         </p>
       </Callout>
     )

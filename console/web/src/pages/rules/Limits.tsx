@@ -2,20 +2,43 @@
 
 import type { Stream } from '../../api/rows';
 import type { Options } from '../../api/setupRows';
+import { useStream } from '../../api/viewer';
+import { rounded } from '../../lib/format';
+import { moneyText } from '../../lib/money';
 import { Panel, Rows } from '../../ui/Panel';
 import { Code } from '../../ui/Sql';
 import { Empty } from '../../ui/messages';
 import { Table } from '../../ui/Table';
 import { Status } from '../../ui/values';
-import { useObjects } from '../setup/document';
+import { amountSql, useObjects } from '../setup/document';
 import { ChangeOrDrop, EditButton } from '../setup/Edit';
 
-function Description({ options: { maximum, amount, entity, within, since, filter } }: { options: Options }) {
+/** Returns a formatter for the figures of a limit, which can be money, a number of payments, or the sum of something else. */
+export function useLimitFormat(of: string, name: string): (value: string | null, currency?: string | null) => string {
+  const stream = useStream(of);
+  const { objects } = useObjects(of);
+  const { amount } = objects.find((object) => object.kind === 'limit' && object.name === name)?.options ?? {};
+  const isMoney = !!amount && [stream?.amount_sql, amountSql(objects[0]?.options ?? {})].includes(amount);
+
+  return (value, currency) =>
+    isMoney ? moneyText(value, currency ?? stream?.currency_code) : `${rounded(value)}${amount ? ` in ${amount}` : ''}`;
+}
+
+function Description({ stream, name, options }: { stream: string; name: string; options: Options }) {
+  const { maximum = '', amount, entity, within, since, zone, anchor, filter, refunds, warn_at } = options;
+  const format = useLimitFormat(stream, name);
+  const period = { payment: 'in one payment', ever: 'in all' }[since ?? ''];
+
   return (
     <p>
-      At most <Code text={maximum ?? ''} /> {amount ? <>of {<Code text={amount} />}</> : 'rows'}
-      {entity && <> for each {<Code text={entity} />}</>} {since ? `since ${since}` : `within ${within}`}
-      {filter && <> if {<Code text={filter} />}</>}
+      At most {/^[\d.]+$/.test(maximum) ? format(maximum) : <Code text={maximum} />}
+      {!amount && ' payments'}
+      {entity && ` for each ${entity.replaceAll('"', '').replaceAll(', ', ' and ')}`}{' '}
+      {period ?? (!since ? `within ${within}` : within ? `since ${since}` : `per ${since}`)}
+      {zone && ` in ${zone}`}
+      {anchor && `, counted from ${anchor}`}
+      {filter && <> if {<Code text={filter} />}</>}.{refunds === 'true' && ' Refunds make room.'}
+      {warn_at && ` An alert warns at ${warn_at}%.`}
     </p>
   );
 }
@@ -44,7 +67,7 @@ export function Limits({ stream }: { stream: Stream }) {
                         <strong>{name}</strong>
                         <Status is={options.status ?? 'active'} />
                       </span>
-                      <Description options={options} />
+                      <Description stream={stream.stream} name={name} options={options} />
                     </div>
                   ),
                 },

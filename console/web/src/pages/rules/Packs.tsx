@@ -237,12 +237,22 @@ function Setup({ stream, next, pack }: Props & { pack: string }) {
     );
   }
 
+  // The stream knows the unit of its own amount, once it has a currency or scales it.
+  const isOwnAmount = (column: PackColumn) =>
+    column.type === 'amount' &&
+    valueOf(column) === find(stream.amount) &&
+    (stream.currency_code || stream.amount_factor !== '1');
   const needsUnit = (column: PackColumn) =>
     column.type === 'amount' &&
+    !isOwnAmount(column) &&
     choices.some(({ name, type }) => name === valueOf(column)?.trim() && /^(smallint|integer|bigint)$/.test(type));
   const unitOf = (column: PackColumn) => units.get(valueOf(column)) ?? '';
   const sqlOf = (column: PackColumn) =>
-    needsUnit(column) ? `${valueOf(column)}${UNITS.get(unitOf(column)) ?? ''}` : valueOf(column);
+    needsUnit(column)
+      ? `${valueOf(column)}${UNITS.get(unitOf(column)) ?? ''}`
+      : isOwnAmount(column)
+        ? stream.amount_sql
+        : valueOf(column);
 
   // install_pack() finds a column of the same name by itself.
   const mapped =

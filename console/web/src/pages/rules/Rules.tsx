@@ -3,7 +3,8 @@
 import { RULE_ROUTES, useProtectionCauses, useRoute, useSlowRoute } from '../../api/queries';
 import type { Alarm, Feature, Rule, Stream } from '../../api/rows';
 import { cannotConfigure, useViewer } from '../../api/viewer';
-import { capitalise, count, daysUntil, intervalText, money, percent } from '../../lib/format';
+import { capitalise, count, daysUntil, intervalText, percent } from '../../lib/format';
+import { totalText } from '../../lib/money';
 import { alertUrl, changedUrl, Link, navigate, url, useParams } from '../../lib/router';
 import { DayChart } from '../../ui/Chart';
 import { Button, Tabs } from '../../ui/controls';
@@ -161,12 +162,12 @@ function RuleList({ stream }: { stream: Stream }) {
                 { title: 'Fired', minor: true, kind: 'number', cell: (rule) => count(qualityOf(rule)?.fired) },
                 { title: 'Alerts', minor: true, kind: 'number', cell: (rule) => count(qualityOf(rule)?.alerts) },
                 { title: 'Precision', kind: 'number', cell: (rule) => percent(qualityOf(rule)?.precision) },
-                stream.amount !== null &&
-                  stream.currency === null && {
+                stream.amount_sql !== null &&
+                  !stream.has_currencies && {
                     title: 'Amount confirmed',
                     minor: true,
                     kind: 'number',
-                    cell: (rule) => money(qualityOf(rule)?.amount_caught),
+                    cell: (rule) => totalText(qualityOf(rule)?.amount_caught, stream.currency_code),
                   },
                 {
                   title: 'Action',

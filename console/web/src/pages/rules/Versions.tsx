@@ -3,7 +3,7 @@ import type { Stream } from '../../api/rows';
 import { cannotPropose, useViewer } from '../../api/viewer';
 import { changedUrl, Link, navigate, useParams } from '../../lib/router';
 import { Button, Field } from '../../ui/controls';
-import { FormDialog, openDialog, STAY_OPEN } from '../../ui/Dialog';
+import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Diff } from '../../ui/Diff';
 import { Callout, Empty, Hint } from '../../ui/messages';
 import { Panel, Rows, SlowRows } from '../../ui/Panel';
@@ -25,7 +25,6 @@ function Restore({ stream, version }: { stream: Stream; version: string }) {
 
   async function submit(field: (name: string) => string | null) {
     if (direct) {
-      if (plan.query.isFetching) return STAY_OPEN;
       return perform('restore_version', params, RULE_ROUTES, (row) => `Restored as version ${row?.version}.`).catch(
         (error: unknown) => {
           plan.run();
@@ -45,7 +44,12 @@ function Restore({ stream, version }: { stream: Stream; version: string }) {
   }
 
   return (
-    <FormDialog title={`Restore version ${version}`} submit={direct ? 'Restore' : 'Propose'} onSubmit={submit}>
+    <FormDialog
+      title={`Restore version ${version}`}
+      submit={direct ? 'Restore' : 'Propose'}
+      isLoading={plan.query.isFetching}
+      onSubmit={submit}
+    >
       {!direct && (
         <Field label="Why">
           <input name="note" required defaultValue={`Go back to version ${version}`} />

@@ -2,14 +2,15 @@
 
 import { type ReactNode, useState } from 'react';
 import { ApiError, callSlow, type Notice } from '../../api/client';
-import { RULE_ROUTES } from '../../api/queries';
+import { refresh, RULE_ROUTES } from '../../api/queries';
 import { useViewer } from '../../api/viewer';
 import { navigate } from '../../lib/router';
 import { Field } from '../../ui/controls';
 import { FormDialog, STAY_OPEN } from '../../ui/Dialog';
 import { Notices } from '../../ui/messages';
-import { perform } from '../../ui/toast';
-import { type Change, editedDocument } from './document';
+import { perform, toast, write } from '../../ui/toast';
+import { type Change, editedDocument, readObjects } from './document';
+import { FIELDS } from './options';
 
 interface Props {
   stream: string;
@@ -29,6 +30,16 @@ interface Props {
 /** Does it activate a rule, or concern a limit that is active?  A new limit is active by default. */
 const takesEffect = ({ kind, expect, set }: Change) =>
   set?.status === 'active' || (kind === 'limit' && (expect?.status ?? set?.status ?? 'active') === 'active');
+
+/** Returns the labels of the edited options that have their old values still, as when the new one means the same. */
+async function keptOptions(stream: string, [change]: Change[]): Promise<string[]> {
+  if (!change?.expect || !change.set || change.kind === 'rule') return [];
+
+  const { kind, name, expect, set } = change;
+  const now = (await readObjects(stream)).find((object) => object.kind === kind && object.name === name)?.options;
+
+  return FIELDS[kind].flatMap(({ key, label }) => (key in set && now?.[key] === expect[key] ? `“${label}”` : []));
+}
 
 /** The choice between applying and proposing, and the field `note` of a proposal */
 export function ApprovalFields({
@@ -90,7 +101,12 @@ export function ChangeDialog({ stream, title, submit, changes, problem, done, ne
 
     if (first?.kind === 'deadlines') await perform('set_deadlines', { deadlines: first.set }, RULE_ROUTES, () => done);
     else if (first?.kind === 'stream' && first.drop) await perform('unwatch', { stream }, RULE_ROUTES, () => done);
-    else await perform('import_rules', { stream, rules }, RULE_ROUTES, () => done);
+    else {
+      const { notices, sql } = await write('import_rules', { stream, rules }).finally(() => refresh(RULE_ROUTES));
+      const kept = await keptOptions(stream, changes);
+
+      toast({ message: kept.length === 0 ? done : `This has not changed: ${kept.join('; ')}.`, notices, sql });
+    }
     onApplied?.();
   }
 

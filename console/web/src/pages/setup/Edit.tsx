@@ -7,12 +7,14 @@ import type { Options } from '../../api/setupRows';
 import { cannotConfigure, cannotPropose, useViewer } from '../../api/viewer';
 import { Button, Field } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
+import { Callout } from '../../ui/messages';
 import { toast, toastError } from '../../ui/toast';
 import { ChangeDialog } from './ChangeDialog';
-import { readObjects } from './document';
+import { readObjects, useObjects } from './document';
 import { MissingIndexes } from './notices';
 import { OptionFields } from './OptionFields';
 import { changedOptions, FIELDS, isInterval } from './options';
+import { Preview } from './Preview';
 import { States } from './States';
 
 interface Target {
@@ -28,13 +30,23 @@ const describe = (kind: string, name?: string) => (name ? `${kind} ${name}` : `t
 
 const hasWindow = (kind: string) => kind === 'feature' || kind === 'limit';
 
+const quoted = (name: string) => (/^[a-z_][a-z\d_]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`);
+
+/** A new limit caps the money of the stream's entity, in each currency. */
+function proposeLimit({ entity, currency, has_currencies, amount_sql }: Stream): Options {
+  const parts = entity ? [...entity, ...(has_currencies && currency ? [currency] : [])] : [];
+
+  return { entity: [...new Set(parts)].map(quoted).join(', '), amount: amount_sql ?? '' };
+}
+
 /** Returns why a form must not be saved yet. */
 function findProblem(kind: Target['kind'], saved: Options | null, set: Options): string | undefined {
-  const { on_deny, decision_column, result_column, score_column } = { ...saved, ...set };
+  const { on_deny, decision_column, result_column, score_column, unit, currency } = { ...saved, ...set };
   const vague = FIELDS[kind].find((field) => isInterval(field) && /(?<![a-z])m(?![a-z])/i.test(set[field.key] ?? ''));
 
   if (vague) return `In “${vague.label}”, “m” could mean minutes or months. Write it out, as in 5 minutes or 30 days.`;
   if (saved && Object.keys(set).length === 0) return 'Change something first.';
+  if (unit === 'minor' && !currency) return 'Minor units follow the currency, so choose that too.';
   if (kind === 'lifecycle' && !saved && !set.paid) return 'Say which rows are paid. No payment is held without that.';
   if (hasWindow(kind) && !saved && !set.within && !set.since && !/first_seen/i.test(set.aggregate ?? ''))
     return 'Fill in “Within”, the length of the window.';
@@ -46,8 +58,13 @@ function findProblem(kind: Target['kind'], saved: Options | null, set: Options):
 /** Sends only the edited options, so all others keep their values. */
 function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) {
   const [name, setName] = useState(savedName);
-  const [edits, setEdits] = useState<Options>({});
-  const set = changedOptions(saved ?? {}, edits);
+  const [edits, setEdits] = useState(kind === 'limit' && !saved ? proposeLimit(stream) : {});
+  const set = changedOptions(FIELDS[kind], saved ?? {}, edits);
+  const values = { ...saved, ...edits };
+  const { objects } = useObjects(stream.stream);
+  const others = objects.flatMap((o) =>
+    o.kind === 'stream' || o.kind === 'lifecycle' ? Object.entries(o.options) : [],
+  );
 
   return (
     <ChangeDialog
@@ -60,7 +77,11 @@ function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) 
     >
       {kind === 'screen' && <MissingIndexes stream={stream} />}
       {kind === 'lifecycle' && (
-        <States table={stream.table_name} onChange={(conditions) => setEdits({ ...edits, ...conditions })} />
+        <States
+          table={stream.table_name}
+          conditions={values}
+          onChange={(conditions) => setEdits({ ...edits, ...conditions })}
+        />
       )}
       {!saved && kind !== 'screen' && kind !== 'lifecycle' && (
         <Field label="Name" hint={kind === 'limit' ? 'As refusals will show it' : 'As rules will call it'}>
@@ -70,9 +91,20 @@ function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) 
       <OptionFields
         table={stream.table_name}
         fields={FIELDS[kind]}
-        values={{ ...saved, ...edits }}
+        values={values}
         onChange={(key, value) => setEdits({ ...edits, [key]: value })}
       />
+      {kind === 'stream' && (set.amount ?? set.unit) !== undefined && Number(stream.rules) > 0 && (
+        <Callout tone="warning">
+          Limits, rules and earlier alerts keep the unit in which they were made. Check their amounts afterwards.
+        </Callout>
+      )}
+      {(kind === 'stream' || kind === 'lifecycle') && stream.readable && (
+        <Preview
+          table={stream.table_name}
+          values={{ ...Object.fromEntries(others), ...values, event_time: quoted(stream.event_time) }}
+        />
+      )}
     </ChangeDialog>
   );
 }

@@ -14,8 +14,6 @@ import { toast, toastError, write } from '../../ui/toast';
 import { ActivateButton } from './Activate';
 import { MissingIndexes } from './notices';
 
-const POLL = { poll: 5_000 };
-
 function Rescan({ stream, version }: { stream: Stream; version: string }) {
   const viewer = useViewer();
   const [days, setDays] = useState({ first: addDays(stream.today, -6), last: stream.today });
@@ -88,11 +86,9 @@ function Rescan({ stream, version }: { stream: Stream; version: string }) {
 }
 
 export function FirstAlerts({ stream }: { stream: Stream }) {
-  const rules = useRoute('rules', { stream: stream.stream }, POLL);
+  const rules = useRoute('rules', { stream: stream.stream });
   const active = rules.data?.rows.filter((rule) => rule.status === 'active') ?? [];
-  const waiting = useRoute('proposals', {}, POLL).data?.rows.find(
-    (row) => row.stream === stream.stream && row.status === 'open',
-  );
+  const waiting = useRoute('proposals').data?.rows.find((row) => row.stream === stream.stream && row.status === 'open');
 
   return (
     <Rows of={rules}>

@@ -9,6 +9,7 @@ import { hundredths, percent, plural } from '../../lib/format';
 import { Link } from '../../lib/router';
 import { Button, Field } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
+import { NumberInput } from '../../ui/NumberInput';
 import { Panel, Running, SlowRows } from '../../ui/Panel';
 import { Condition } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
@@ -22,8 +23,6 @@ interface Props {
   /** Where to go afterwards */
   next: string;
 }
-
-type FittedRule = TunedRule & Partial<Record<'old_per_day' | 'new_per_day', TunedRule['new_per_thousand']>>;
 
 const isChanged = (row: TunedRule) => row.old_condition !== row.new_condition || row.old_status !== row.new_status;
 
@@ -62,7 +61,7 @@ async function openApplyDialog({ stream: { stream }, next }: Props, changed: Tun
   );
 }
 
-function Result({ rows, ...props }: Props & { rows: FittedRule[] }) {
+function Result({ rows, ...props }: Props & { rows: TunedRule[] }) {
   const total = rows.find((row) => row.rule === null);
   const rules = rows.filter((row) => row !== total);
   const changed = rules.filter(isChanged);
@@ -130,11 +129,9 @@ export function Fit({ stream, next }: Props) {
     >
       <form className="row wrap inset inline-form" onSubmit={(event) => event.preventDefault()}>
         <Field label="How many alerts a day can you work on?">
-          <input
-            inputMode="decimal"
-            value={perDay}
-            onChange={(event) => {
-              setPerDay(event.target.value);
+          <NumberInput
+            onChange={(value) => {
+              setPerDay(value);
               setParams(null);
             }}
           />

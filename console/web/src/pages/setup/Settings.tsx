@@ -8,20 +8,32 @@ import { Empty } from '../../ui/messages';
 import { Panel, Rows } from '../../ui/Panel';
 import { Code } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
-import { useObjects } from './document';
+import { unquoted, useObjects } from './document';
 import { ChangeOrDrop, EditButton } from './Edit';
 import { MissingIndexes, UnmatchedReferences } from './notices';
-import { FIELDS } from './options';
+import { FIELDS, type OptionField } from './options';
+import { listedValues } from './States';
+
+function valueText({ type, choices }: OptionField, value = ''): string {
+  const listed = listedValues(value);
+
+  if (type === 'parties' && value)
+    return Object.keys(JSON.parse(value) as object)
+      .map(unquoted)
+      .join(', ');
+  if (listed) return `${unquoted(listed.column)} is ${listed.values.join(', ')}`;
+  return choices?.find(([choice]) => choice === value)?.[1] ?? (value || NONE);
+}
 
 function Values({ kind, options = {} }: { kind: keyof typeof FIELDS; options?: Options }) {
   return (
     <dl className="values settings">
       {FIELDS[kind]
-        .filter(({ key, rare }) => !rare || options[key])
-        .map(({ key, label, choices }) => (
-          <div key={key}>
-            <dt>{label}</dt>
-            <dd>{choices?.find(([value]) => value === options[key])?.[1] ?? options[key] ?? NONE}</dd>
+        .filter(({ key, rare, when }) => (!rare || options[key]) && (when?.(options) ?? true))
+        .map((field) => (
+          <div key={field.key}>
+            <dt>{field.label}</dt>
+            <dd>{valueText(field, options[field.key])}</dd>
           </div>
         ))}
     </dl>
@@ -55,7 +67,7 @@ function Screen({ stream, options }: { stream: Stream; options?: Options }) {
   );
 }
 
-export function LifeCycle({ stream }: { stream: Stream }) {
+function LifeCycle({ stream }: { stream: Stream }) {
   const { query, objects } = useObjects(stream.stream);
   const options = objects.find(({ kind }) => kind === 'lifecycle')?.options;
   const target = { stream, kind: 'lifecycle' } as const;

@@ -3,22 +3,22 @@
 import { useStream } from '../../api/viewer';
 import { Link, url, useParams } from '../../lib/router';
 import { Page } from '../../ui/Page';
+import { Limits } from '../rules/Limits';
 import { Packs } from '../rules/Packs';
 import { FirstAlerts } from './FirstAlerts';
 import { Fit } from './Fit';
-import { LifeCycle } from './Settings';
+import { MissingIndexes } from './notices';
 import { Watch } from './Watch';
 
 export function SetupPage() {
   const params = useParams();
   const stream = useStream(params.stream);
-  const current = !stream ? 0 : ({ states: 1, fit: 3, alerts: 4 }[params.step ?? ''] ?? 2);
+  const current = !stream ? 0 : ({ fit: 2, alerts: 3 }[params.step ?? ''] ?? 1);
   const rules = url('/setup', { stream: stream?.stream });
   const alerts = url('/setup', { stream: stream?.stream, step: 'alerts' });
   const steps = [
-    ['Choose a table', url('/setup', { table: stream?.table_name })],
-    ['Say what is paid', url('/setup', { stream: stream?.stream, step: 'states' })],
-    ['Add rules', rules],
+    ['Say what a payment is', url('/rules', { stream: stream?.stream, tab: 'settings' })],
+    ['Add limits and rules', rules],
     ['Fit the rules', url('/setup', { stream: stream?.stream, step: 'fit' })],
     ['Get alerts', alerts],
   ] as const;
@@ -38,26 +38,16 @@ export function SetupPage() {
       </ol>
       {!stream ? (
         <Watch />
-      ) : current === 4 ? (
-        <FirstAlerts key={stream.stream} stream={stream} />
       ) : current === 3 ? (
+        <FirstAlerts key={stream.stream} stream={stream} />
+      ) : current === 2 ? (
         <Fit key={stream.stream} stream={stream} next={alerts} />
-      ) : current === 1 ? (
-        <>
-          <LifeCycle stream={stream} />
-          <div className="row wrap">
-            <Link className="button" to={rules}>
-              Go on to the rules
-            </Link>
-            <p className="muted">
-              Without a life cycle, rules still raise their alerts. You can add one under Settings.
-            </p>
-          </div>
-        </>
       ) : (
         <>
+          <Limits stream={stream} />
+          <MissingIndexes stream={stream} />
           <p className="muted">
-            Start with a pack, or{' '}
+            For rules, start with a pack, or{' '}
             <Link to={url('/workbench', { stream: stream.stream })}>build a rule of your own</Link>.
           </p>
           <Packs key={stream.stream} stream={stream} next={alerts} />

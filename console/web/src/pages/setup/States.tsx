@@ -14,10 +14,23 @@ const MEANINGS = [
   ['draft', 'Draft: nothing is promised'],
 ] as const;
 
+/** What a status seems to mean.  The first that matches decides. */
+const WORDS = [
+  ['', /^(un|not_?|in)(paid|captured|complete|settled|sent|processed)|requires|pending|await/i],
+  ['void', /fail|declin|cancel|void|reject|error|expired|denied|abort|revers|refused|returned|^false$/i],
+  [
+    'paid',
+    /paid|succe|settle|capture|complete|sent|sending|transit|posted|done|charge|refund|disput|executed|processed|booked|cleared|^true$/i,
+  ],
+] as const;
+
+export const proposeMeanings = (values: string[]) =>
+  new Map(values.map((value) => [value, WORDS.find(([, words]) => words.test(value))?.[0] ?? '']));
+
 const literal = (value: string) => `'${value.replaceAll("'", "''")}'`;
 
 /** Returns the condition for each meaning; it is empty if no value has that meaning. */
-function toConditions(column: string, meanings: Map<string, string>): Options {
+export function toConditions(column: string, meanings: Map<string, string>): Options {
   return Object.fromEntries(
     CONDITIONS.map((key) => {
       const values = [...meanings].flatMap(([value, meaning]) => (meaning === key ? literal(value) : []));
@@ -27,43 +40,50 @@ function toConditions(column: string, meanings: Map<string, string>): Options {
   );
 }
 
-export function States({ table, onChange }: { table: string; onChange: (conditions: Options) => void }) {
-  const [column, setColumn] = useState('');
-  const [meanings, setMeanings] = useState(new Map<string, string>());
-  const columns = useRoute('table_columns', { table_name: table }).data?.rows ?? [];
-  const values = useRoute('column_values', column ? { table_name: table, column_name: column } : null);
+/** Takes apart a condition that only lists the values of a column. */
+export function listedValues(condition = ''): { column: string; values: string[] } | undefined {
+  const [, column, list = ''] = /^("[^"]+"|\w+) (?:IN \(|= )((?:'(?:[^']|'')*'(?:, ?)?)+)\)?$/.exec(condition) ?? [];
+  const values = [...list.matchAll(/'((?:[^']|'')*)'/g)].map(([, value = '']) => value.replaceAll("''", "'"));
 
-  function choose(value: string, meaning: string) {
-    const chosen = new Map(meanings).set(value, meaning);
+  return column ? { column, values } : undefined;
+}
 
-    setMeanings(chosen);
-    onChange(toConditions(column, chosen));
-  }
+interface Props {
+  table: string;
+  conditions: Options;
+  onChange: (conditions: Options) => void;
+}
+
+export function States({ table, conditions, onChange }: Props) {
+  const [column, setColumn] = useState(listedValues(conditions.paid)?.column ?? '');
+  const profile = useRoute('table_profile', { table_name: table });
+  const columns = profile.data?.rows.filter(({ category }) => 'SEBN'.includes(category)) ?? [];
+  const meanings = new Map(
+    CONDITIONS.flatMap((key) => listedValues(conditions[key])?.values.map((value) => [value, key] as const) ?? []),
+  );
+  const values = new Set([...(columns.find(({ name }) => name === column)?.values ?? []), ...meanings.keys()]);
 
   return (
     <>
-      <Field label="Status column" hint="Say what its values mean, or write the conditions below yourself">
+      <Field label="Status column" hint="Without one, every stored row counts as paid, and no payment can be held">
         <Select
           value={column}
-          options={[
-            ['', 'Choose…'],
-            ...columns.flatMap(({ name, category }) => ('SEBN'.includes(category) ? name : [])),
-          ]}
+          options={[['', 'None'], ...columns.map(({ name }) => name)]}
           onChange={(name) => {
             setColumn(name);
-            setMeanings(new Map());
+            onChange(toConditions(name, proposeMeanings(columns.find((c) => c.name === name)?.values ?? [])));
           }}
         />
       </Field>
-      {values.error && <Failure error={values.error} />}
+      {profile.error && <Failure error={profile.error} />}
       {column && (
         <div className="fields options">
-          {values.data?.rows.map(({ value }) => (
+          {[...values].map((value) => (
             <Field key={value} label={`“${value}” means`}>
               <Select
                 value={meanings.get(value) ?? ''}
                 options={MEANINGS}
-                onChange={(meaning) => choose(value, meaning)}
+                onChange={(meaning) => onChange(toConditions(column, new Map(meanings).set(value, meaning)))}
               />
             </Field>
           ))}

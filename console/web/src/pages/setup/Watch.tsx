@@ -1,35 +1,41 @@
-// The first step: make a table a stream.
+// The first step: say what a payment is, and make its table a stream.
 
 import { useRef, useState } from 'react';
 import { refresh, RULE_ROUTES, useRoute } from '../../api/queries';
-import type { Options } from '../../api/setupRows';
+import type { ProfiledColumn } from '../../api/setupRows';
 import { cannotConfigure, useViewer } from '../../api/viewer';
 import { Link, navigate, setParams, url, useParams } from '../../lib/router';
 import { Button, Field, Select } from '../../ui/controls';
+import { openDialog } from '../../ui/Dialog';
 import { Callout, Denied, Failure } from '../../ui/messages';
 import { Panel, Rows } from '../../ui/Panel';
 import { perform } from '../../ui/toast';
+import { unquoted, withOptions } from './document';
+import { GateDialog } from './Gate';
 import { OptionFields } from './OptionFields';
 import { changedOptions, WATCH } from './options';
+import { Preview } from './Preview';
+import { propose } from './propose';
+import { States } from './States';
 
-function Columns({ table }: { table: string }) {
+function Payments({ table, columns }: { table: string; columns: ProfiledColumn[] }) {
   const form = useRef<HTMLFormElement>(null);
-  const [edits, setEdits] = useState<Options>({});
+  const [values, setValues] = useState(() => propose(columns));
   const [error, setError] = useState<unknown>(null);
-  const times = useRoute('table_columns', { table_name: table }).data?.rows.filter(({ category }) => category === 'D');
-  const values = { event_time: times?.length === 1 ? times[0]?.name : '', ...edits };
 
   async function watch() {
     if (!form.current?.reportValidity()) return;
     setError(null);
 
-    const params = { ...changedOptions({}, values), table_name: table };
-    const made = await perform('watch', params, RULE_ROUTES, () => `${table} is watched.`);
+    const { name, ...options } = changedOptions(WATCH, {}, values);
+    const stream = name ?? unquoted(table.replace(/^("(?:[^"]|"")+"|[^.]+)\./, ''));
+    const rules = JSON.stringify(withOptions({ table }, options));
 
-    navigate(url('/setup', { stream: made?.stream, step: 'states' }));
+    await perform('import_rules', { stream, rules }, RULE_ROUTES, () => `${table} is watched.`);
+    navigate(url('/setup', { stream }));
   }
 
-  if (times?.length === 0) {
+  if (!columns.some(({ category }) => category === 'D')) {
     return (
       <Callout tone="warning">
         This table has no column of type timestamptz, timestamp or date. Ask its owner to add one for the time of an
@@ -39,21 +45,31 @@ function Columns({ table }: { table: string }) {
   }
   return (
     <form ref={form} className="stack" onSubmit={(event) => event.preventDefault()}>
+      <p>These answers are proposed from the table's data. Check them against the rows below.</p>
       <OptionFields
         table={table}
         fields={WATCH}
         values={values}
-        onChange={(key, value) => setEdits({ ...edits, [key]: value })}
-      />
+        onChange={(key, value) => setValues({ ...values, [key]: value })}
+      >
+        <States table={table} conditions={values} onChange={(conditions) => setValues({ ...values, ...conditions })} />
+        <Preview table={table} values={values} />
+      </OptionFields>
       {error !== null && <Failure error={error} />}
       <div className="row wrap">
         <Button look="primary" onPress={() => watch().catch(setError)}>
           Watch this table
         </Button>
-        <p className="muted">This adds triggers that capture new rows. No row is changed or refused.</p>
+        <p className="muted">This adds triggers. No row is refused until you add a limit or a rule.</p>
       </div>
     </form>
   );
+}
+
+function Columns({ table }: { table: string }) {
+  const profile = useRoute('table_profile', { table_name: table });
+
+  return <Rows of={profile}>{(columns) => <Payments table={table} columns={columns} />}</Rows>;
 }
 
 export function Watch() {
@@ -64,11 +80,18 @@ export function Watch() {
 
   if (denied) return <Denied reason={denied} />;
   return (
-    <Panel title="Where do your events arrive?" note="payments, transfers or logins, one per row" sql={[tables]}>
-      <Rows of={tables} empty="This database has no tables yet.">
+    <Panel
+      title="Where do your payments arrive?"
+      sql={[tables]}
+      tools={<Button onPress={() => openDialog(<GateDialog />)}>Create a gate</Button>}
+    >
+      <Rows of={tables} empty="This database has no tables yet. A gate brings its own.">
         {(rows) => (
           <div className="stack inset">
-            <Field label="Table">
+            <Field
+              label="Table"
+              hint="The one that your application writes before it calls its provider. If it calls first, create a gate."
+            >
               <Select
                 value={chosen?.table_name ?? ''}
                 options={[['', 'Choose…'], ...rows.map((row) => row.table_name)]}

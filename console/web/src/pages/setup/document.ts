@@ -20,14 +20,35 @@ type Json = Record<string, unknown>;
 const MEMBERS = { reference: 'references', feature: 'features', limit: 'limits', rule: 'rules' } as const;
 const LIFECYCLE = ['draft', 'paid', 'void', 'forced'];
 const SETTINGS = [
-  ...['review_at', 'deny_at', 'suppress', 'rescore', 'entity', 'amount', 'label', 'label_delay'],
+  ...['review_at', 'deny_at', 'suppress', 'rescore', 'entity', 'label', 'label_delay'],
+  ...['amount', 'unit', 'currency', 'parties'],
   ...['review_within', 'on_review_timeout', 'reads_decision'],
 ];
 const NUMBERS = ['review_at', 'deny_at', 'last'];
-const BOOLEANS = ['reads_decision', 'include_current', 'updates'];
+const BOOLEANS = ['reads_decision', 'include_current', 'updates', 'refunds'];
 const EXPRESSIONS = /^(entity|lookup|amount|label|aggregate|filter|since|match|order_by|maximum|(former_)?condition)$/;
 
 export const unquoted = (name: string) => name.replace(/^"|"$/g, '').replaceAll('""', '"');
+
+/** The forms ask for a column and its unit, where the document has an expression for whole units. */
+export function amountSql({ amount, unit, currency = '' }: Options): string | undefined {
+  if (!amount || !unit) return amount;
+  if (unit === 'hundredths') return /^("[^"]+"|\w+)$/.test(amount) ? `${amount} * 0.01` : `(${amount}) * 0.01`;
+  return `risk_alert.major_units(${amount}, ${/^([A-Z]{3})?$/.test(currency) ? `'${currency}'` : currency})`;
+}
+
+function withUnit(document: Json, currency: string | null): Json {
+  const amount = typeof document.amount === 'string' ? document.amount : '';
+  const minor = /^(?:risk_alert\.)?major_units\(("[^"]+"|\w+), *(?:'(\w{3})'|"[^"]+"|\w+)\)$/.exec(amount);
+  const hundredths = /^("[^"]+"|\w+) *(\* *0\.01|\/ *100\.0+)$/.exec(amount);
+
+  return {
+    ...document,
+    amount: (minor ?? hundredths)?.[1] ?? document.amount,
+    unit: minor ? 'minor' : hundredths ? 'hundredths' : undefined,
+    currency: document.currency ?? minor?.[2]?.toUpperCase() ?? currency ?? undefined,
+  };
+}
 
 /** Parses a document.  A number that JavaScript would print differently keeps its text. */
 function parse(text: string): Json {
@@ -40,7 +61,8 @@ function parse(text: string): Json {
   ) as Json;
 }
 
-function toText(value: unknown): string {
+function toText(key: string, value: unknown): string {
+  if (key === 'warn_at') return String(Number(`${JSON.stringify(value)}e2`));
   if (Array.isArray(value)) return `{${value.map((part) => JSON.stringify(part)).join(',')}}`;
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
@@ -49,6 +71,8 @@ function toText(value: unknown): string {
 function fromText(key: string, text: string): unknown {
   if (NUMBERS.includes(key) && Number.isFinite(Number(text))) return Number(text);
   if (BOOLEANS.includes(key)) return text === 'true';
+  if (key === 'warn_at') return Number(`${text}e-2`);
+  if (key === 'parties') return JSON.parse(text);
   if (key !== 'entities') return text;
   return (text.match(/"(?:\\.|[^"])*"|[^\s,{}]+/g) ?? []).map((part) =>
     part.startsWith('"') ? (JSON.parse(part) as string) : part,
@@ -63,8 +87,8 @@ const onDeny = (screen: Json) =>
 /** The values that the pages show for attributes that the document leaves out */
 function defaults(kind: Kind, object: Json): Json {
   if (kind === 'rule') return { status: 'active', points: object.decision ? 0 : 50 };
-  if (kind === 'limit') return { status: 'active' };
-  if (kind === 'screen') return { on_deny: onDeny(object), on_failure: 'safe', concurrency: 'pending' };
+  if (kind === 'limit') return { status: 'active', refunds: false };
+  if (kind === 'screen') return { on_deny: onDeny(object), on_failure: 'safe', concurrency: 'pending', updates: true };
   if (kind !== 'stream') return {};
   return {
     review_at: 50,
@@ -80,7 +104,7 @@ function configured(kind: Kind, name: string, object: Json, only?: string[]): Co
     ([key, value]) => key !== 'name' && value !== undefined && (only?.includes(key) ?? true),
   );
 
-  return { kind, name, options: Object.fromEntries(entries.map(([key, value]) => [key, toText(value)])) };
+  return { kind, name, options: Object.fromEntries(entries.map(([key, value]) => [key, toText(key, value)])) };
 }
 
 function objectsOf(row: StreamRules | undefined): Configured[] {
@@ -89,7 +113,7 @@ function objectsOf(row: StreamRules | undefined): Configured[] {
   const document = parse(row.rules);
 
   return [
-    configured('stream', '', document, SETTINGS),
+    configured('stream', '', withUnit(document, row.currency), SETTINGS),
     configured('deadlines', '', row.deadlines ?? {}),
     ...(LIFECYCLE.some((key) => key in document) ? [configured('lifecycle', '', document, LIFECYCLE)] : []),
     ...(document.screen ? [configured('screen', '', document.screen as Json)] : []),
@@ -147,9 +171,13 @@ function checkOutputs({ kind, set = {} }: Change, objects: Configured[]) {
 }
 
 /** An empty field removes its attribute.  Attributes without a field stay. */
-function withOptions(object: Json, set: Options): Json {
+export function withOptions(object: Json, set: Options, before?: Options | null): Json {
   const edits: Options = { ...set };
 
+  if (['amount', 'unit', 'currency'].some((key) => key in set)) {
+    edits.amount = amountSql({ ...before, ...set });
+    edits.unit = '';
+  }
   if (edits.review_within === '') edits.review_within = '0';
   // A calendar period sets the length of the window.
   if (/^(hour|day|week|month|quarter|year|ever|payment)( in .*)?$/i.test(edits.since ?? '')) edits.within ??= '';
@@ -162,7 +190,7 @@ function withOptions(object: Json, set: Options): Json {
 function withChange(document: Json, { kind, name, expect, set = {}, drop }: Change): Json {
   if (kind === 'deadlines') return document;
   if (kind === 'stream' || kind === 'lifecycle')
-    return withOptions(document, drop ? Object.fromEntries(LIFECYCLE.map((key) => [key, ''])) : set);
+    return withOptions(document, drop ? Object.fromEntries(LIFECYCLE.map((key) => [key, ''])) : set, expect);
   if (kind === 'screen') {
     // on_deny is spelled out, since its default depends on the columns.
     const screen = document.screen ? { ...document.screen, on_deny: onDeny(document.screen as Json) } : {};

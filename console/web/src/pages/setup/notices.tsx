@@ -18,7 +18,7 @@ export function SetupBanner() {
     <section className="protection callout info welcome" aria-label="Setup">
       <Icon name="info" />
       <div>
-        <strong>No table is watched yet.</strong> Three steps lead from your table to its first alert.
+        <strong>No table is watched yet.</strong> A few steps lead from your table to its first alert.
       </div>
       <Link className="button primary" to="/setup">
         Get started

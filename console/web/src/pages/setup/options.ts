@@ -1,10 +1,13 @@
-// The fields of the forms.  Each key is an attribute of the stream's document, or an argument of watch().
+// The fields of the forms.  Each key is an attribute of the stream's document, but for the amount's unit.
 
+import type { Stream } from '../../api/rows';
 import type { Kind, Options, TableColumn } from '../../api/setupRows';
-import { capitalise, SEVERITIES, withoutSeparators } from '../../lib/format';
+import { capitalise, SEVERITIES } from '../../lib/format';
 import type { Option } from '../../ui/controls';
+import { unquoted } from './document';
 
 export interface Known {
+  stream?: Stream;
   columns: TableColumn[];
   /** The stream's key, entities and amount, without quotes */
   inputs: (string | null)[];
@@ -19,11 +22,16 @@ export interface OptionField {
   required?: boolean;
   /** Shown under "More options" */
   rare?: boolean;
-  type?: 'number' | 'sql';
+  /** Hides the field, and removes its value, unless this holds */
+  when?: (values: Options) => boolean;
+  /** A maximum is a number or an expression */
+  type?: 'number' | 'maximum' | 'sql' | 'parties';
   /** The only values, with their labels.  The first is the default. */
   choices?: (readonly [string, string])[];
   /** The only values, where they depend on the database */
   among?: (known: Known) => Option[];
+  /** What it means to choose none of these */
+  none?: string;
   /** Suggestions; any other text can be typed */
   suggest?: (known: Known) => string[];
 }
@@ -34,16 +42,53 @@ export const columns = (categories?: string) => (known: Known) =>
 
 /** The columns that a screen may overwrite */
 const outputs = (categories: string) => (known: Known) =>
-  columns(categories)(known).filter((name) => !known.inputs.includes(name.replace(/^"|"$/g, '').replaceAll('""', '"')));
+  columns(categories)(known).filter((name) => !known.inputs.includes(unquoted(name)));
 const lengths = () => ['10 minutes', '1 hour', '24 hours', '7 days', '30 days'];
+/** The numeric columns, with the amount in whole units */
+const numbers = ({ stream, ...known }: Known) =>
+  columns('N')(known).map((name) => (unquoted(name) === stream?.amount ? (stream.amount_sql ?? name) : name));
 const aggregates = (known: Known) => [
   'count(*)',
-  ...['sum', 'avg', 'max'].flatMap((aggregate) => columns('N')(known).map((name) => `${aggregate}(${name})`)),
+  ...['sum', 'avg', 'max'].flatMap((aggregate) => numbers(known).map((name) => `${aggregate}(${name})`)),
   ...columns()(known).map((name) => `count(DISTINCT ${name})`),
 ];
 
 const ENTITY = { key: 'entity', label: 'Entity', hint: 'What an alert is about, such as the card' };
-const AMOUNT = { key: 'amount', label: 'Amount', hint: 'The money of an event', among: columns('N') };
+
+export const UNITS: [string, string][] = [
+  ['', 'Whole units: 19.99'],
+  ['minor', 'Minor units, such as cents'],
+  ['hundredths', 'Hundredths, also of JPY'],
+];
+
+const hasAmount = ({ amount }: Options) => !!amount;
+const MONEY: OptionField[] = [
+  { key: 'amount', label: 'Amount', hint: 'The money of a payment', among: columns('N') },
+  { key: 'unit', label: 'Unit', hint: 'Limits and all pages then use whole units', choices: UNITS, when: hasAmount },
+  {
+    key: 'currency',
+    label: 'Currency',
+    hint: 'The column that has it, or that of all rows',
+    when: hasAmount,
+    among: (known) => [
+      ...columns('SEN')(known).map((name) => [name, `Column ${name}`] as const),
+      ...Intl.supportedValuesOf('currency'),
+    ],
+  },
+];
+const PARTIES: OptionField = {
+  key: 'parties',
+  label: 'Parties',
+  hint: 'Who takes part. Analysts can find and block these, and an approval ends if one changes',
+  type: 'parties',
+};
+const CONDITIONS: OptionField[] = [
+  { key: 'paid', label: 'Paid', hint: 'A row that waits or is denied cannot get here', type: 'sql' },
+  { key: 'void', label: 'Void', hint: 'Limits stop counting these rows', type: 'sql' },
+  { key: 'draft', label: 'Draft', hint: 'These rows are not judged yet', type: 'sql' },
+];
+const PERIODS = ['hour', 'day', 'week', 'month', 'quarter', 'year'];
+const isCalendar = ({ since = '' }: Options) => PERIODS.includes(since);
 const LABEL = {
   key: 'label',
   label: 'Fraud label',
@@ -53,15 +98,20 @@ const LABEL = {
 
 export const WATCH: OptionField[] = [
   { key: 'event_time', label: 'Time', hint: 'When the event happened', required: true, among: columns('D') },
+  ...MONEY.map((field) => ({ ...field, required: field.key === 'currency' })),
   { ...ENTITY, among: columns() },
-  AMOUNT,
   LABEL,
+  PARTIES,
+  ...CONDITIONS.map((field) => ({ ...field, rare: true })),
   { key: 'name', label: 'Name of the stream', hint: 'By default that of the table', rare: true },
   { key: 'key', label: 'Key', hint: 'Unique columns; by default the primary key', rare: true, suggest: columns() },
 ];
 
 export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
   stream: [
+    ...MONEY,
+    { ...ENTITY, suggest: columns() },
+    PARTIES,
     {
       key: 'review_at',
       label: 'Review at',
@@ -83,8 +133,6 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       required: true,
       suggest: lengths,
     },
-    { ...ENTITY, suggest: columns() },
-    AMOUNT,
     LABEL,
     {
       key: 'review_within',
@@ -113,9 +161,7 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
     },
   ],
   lifecycle: [
-    { key: 'paid', label: 'Paid', hint: 'A row that waits or is denied cannot get here', type: 'sql' },
-    { key: 'void', label: 'Void', hint: 'Limits stop counting these rows', type: 'sql' },
-    { key: 'draft', label: 'Draft', hint: 'These rows are not judged yet', type: 'sql' },
+    ...CONDITIONS,
     {
       key: 'forced',
       label: 'Forced',
@@ -207,9 +253,57 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       required: true,
       suggest: columns(),
     },
-    { key: 'amount', label: 'Amount', hint: 'What is summed; leave it empty to count rows', suggest: columns('N') },
-    { key: 'within', label: 'Within', hint: 'The length of the window, such as 24 hours', suggest: lengths },
-    { key: 'maximum', label: 'Maximum', hint: 'A number, or an expression such as holder.daily_limit', required: true },
+    {
+      key: 'amount',
+      label: 'What counts',
+      none: 'The number of payments',
+      among: ({ stream, ...known }) => [
+        ...(stream?.amount_sql ? [[stream.amount_sql, 'The money'] as const] : []),
+        ...columns('N')(known).filter((name) => unquoted(name) !== stream?.amount),
+      ],
+    },
+    {
+      key: 'since',
+      label: 'Period',
+      none: 'Any window of a given length',
+      among: () => [
+        ['payment', 'Each single payment'],
+        ...PERIODS.map((period) => [period, `Each calendar ${period}`] as const),
+        ['ever', 'All time'],
+      ],
+    },
+    {
+      key: 'within',
+      label: 'Within',
+      hint: 'The length of the window, such as 24 hours',
+      suggest: lengths,
+      when: ({ since = '' }) => ![...PERIODS, 'payment', 'ever'].includes(since),
+    },
+    {
+      key: 'zone',
+      label: 'Time zone',
+      hint: 'By default UTC. It can be a column, such as holder.tz',
+      suggest: () => Intl.supportedValuesOf('timeZone'),
+      when: isCalendar,
+    },
+    {
+      key: 'maximum',
+      label: 'Maximum',
+      hint: 'A number, with money in whole units; or an expression such as holder.daily_limit',
+      type: 'maximum',
+      required: true,
+    },
+    {
+      key: 'refunds',
+      label: 'Refunds',
+      hint: 'A refund is a row with a negative amount',
+      when: hasAmount,
+      choices: [
+        ['false', 'Make no room'],
+        ['true', 'Make room once they are paid'],
+      ],
+    },
+    { key: 'warn_at', label: 'Warn at', hint: 'The percentage of the maximum that raises an alert', type: 'number' },
     {
       key: 'status',
       label: 'Status',
@@ -221,7 +315,13 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       ],
     },
     { key: 'filter', label: 'Filter', hint: 'Other rows are not limited, and do not count', type: 'sql', rare: true },
-    { key: 'since', label: 'Since', hint: 'A period such as day in UTC, which also sets the length', rare: true },
+    {
+      key: 'anchor',
+      label: 'Periods begin on',
+      hint: 'A date such as 2026-04-06, or a column',
+      rare: true,
+      when: isCalendar,
+    },
   ],
   feature: [
     {
@@ -276,13 +376,13 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
 /** PostgreSQL reads an interval without a unit as seconds, which nobody means here. */
 export const isInterval = (field: OptionField) => field.suggest === lengths || field.key === 'timeout';
 
-/** Returns the edits that differ from the saved options. */
-export function changedOptions(saved: Options, edits: Options): Options {
+/** Returns the values that differ from the saved options.  A hidden field has none. */
+export function changedOptions(fields: OptionField[], saved: Options, edits: Options): Options {
+  const hidden = fields.filter(({ when }) => when?.({ ...saved, ...edits }) === false).map(({ key }) => key);
+
   return Object.fromEntries(
-    Object.entries(edits).flatMap(([key, value = '']) =>
-      value.trim() === (saved[key] ?? '').trim()
-        ? []
-        : [[key, (key === 'maximum' ? withoutSeparators(value) : value).trim()]],
-    ),
+    [...Object.keys(edits), ...hidden]
+      .map((key) => [key, hidden.includes(key) ? '' : (edits[key] ?? '').trim()] as const)
+      .filter(([key, value]) => value !== (saved[key] ?? '').trim()),
   );
 }

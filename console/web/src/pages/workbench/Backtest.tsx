@@ -3,21 +3,11 @@
 import { useState } from 'react';
 import type { SlowQuery } from '../../api/queries';
 import type { Comparison, Num, Proposal, Stream } from '../../api/rows';
-import {
-  addDays,
-  amountText,
-  count,
-  daysBetween,
-  decimal,
-  intervalText,
-  isDay,
-  money,
-  percent,
-  plural,
-  ratio,
-} from '../../lib/format';
+import { addDays, count, daysBetween, decimal, intervalText, isDay, percent, plural, ratio } from '../../lib/format';
+import { totalText } from '../../lib/money';
 import { setParams, useParams } from '../../lib/router';
 import { Callout, Empty } from '../../ui/messages';
+import { Money } from '../../ui/Money';
 import { Panel } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { Badge, Delta, EventTime } from '../../ui/values';
@@ -118,8 +108,8 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
     { name: 'Frauds flagged', of: (row) => row.frauds, format: count, better: 'more' },
     {
       name: 'Amount of these frauds',
-      of: (row) => (stream.currency ? null : row.fraud_amount),
-      format: money,
+      of: (row) => (stream.has_currencies ? null : row.fraud_amount),
+      format: (value) => totalText(value, stream.currency_code),
       better: 'more',
     },
     {
@@ -156,15 +146,16 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
         {plural(all.events, 'event')}
         {period.days > 0 && ` in ${plural(period.days, 'day')}`}
         {all.frauds !== null && `, with ${plural(all.frauds, 'fraud')}`}
-        {all.fraud_amount !== null && !stream.currency && ` worth ${money(all.fraud_amount)}`}. Events are counted
-        before they are folded into alerts.
+        {all.fraud_amount !== null &&
+          !stream.has_currencies &&
+          ` worth ${totalText(all.fraud_amount, stream.currency_code)}`}
+        . Events are counted before they are folded into alerts.
         {unlabelled(all) > 0 && ` Precision and recall leave out ${plural(unlabelled(all), 'event')} without a label.`}
         {stream.label_delay && ` Frauds are known after ${intervalText(stream.label_delay)}.`}
       </p>
       {stream.label === null && (
         <Callout tone="info">
-          To see frauds flagged and missed, give the stream a label:{' '}
-          <code>alter_stream(…, label =&gt; 'is_fraud')</code>.
+          To see frauds flagged and missed, give the stream a fraud label under Rules, Settings.
         </Callout>
       )}
     </>
@@ -207,7 +198,7 @@ export function Examples({
             columns={[
               { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
               { title: 'Time', cell: (event) => <EventTime at={event.event_time} stream={stream} /> },
-              { title: 'Amount', kind: 'number', cell: (event) => amountText(event.amount) },
+              { title: 'Amount', kind: 'number', cell: (event) => <Money of={{ ...event, stream: stream.stream }} /> },
               frauds !== null && {
                 title: 'Label',
                 cell: ({ fraud }) =>

@@ -1,10 +1,11 @@
 // Puts a condition together from comparisons, for those who do not write SQL.
 
 import { useEffect, useState } from 'react';
-import type { Word } from '../../api/rows';
+import type { Stream, Word } from '../../api/rows';
 import { tokenize } from '../../lib/condition';
-import { withoutSeparators } from '../../lib/format';
+import { readNumber } from '../../lib/money';
 import { Button, Field, Select } from '../../ui/controls';
+import { unquoted } from '../setup/document';
 import { meaningOf } from './draft';
 
 type Kind = 'number' | 'text' | 'boolean' | 'other';
@@ -57,6 +58,7 @@ function conjoin(condition: string, part: string): string {
 }
 
 interface Props {
+  stream: Stream;
   words: Word[];
   condition: string;
   onChange: (condition: string) => void;
@@ -64,7 +66,7 @@ interface Props {
   onUnadded: (name: string) => void;
 }
 
-export function Builder({ words, condition, onChange, onUnadded }: Props) {
+export function Builder({ stream, words, condition, onChange, onUnadded }: Props) {
   const [name, setName] = useState('');
   const [label, setLabel] = useState('');
   const [typed, setTyped] = useState('');
@@ -75,20 +77,16 @@ export function Builder({ words, condition, onChange, onUnadded }: Props) {
   const comparison = offered.find((other) => other.label === label) ?? offered[0]!;
   const { takes } = comparison;
   const lists = words.filter((word) => word.kind === 'list').map((word) => word.name);
-  const values =
-    takes === 'nothing'
-      ? []
-      : (takes === 'values' ? typed.split(',') : [kind === 'number' ? withoutSeparators(typed) : typed]).map((v) =>
-          v.trim(),
-        );
+  const values = takes === 'nothing' ? [] : (takes === 'values' ? typed.split(',') : [typed]).map((v) => v.trim());
   const isNumeric = kind === 'number' && takes !== 'list';
+  const isAmount = isNumeric && unquoted(name) === stream.amount;
+  const numbers = values.map((value) => readNumber(value, isAmount ? stream.currency_code : null));
   const field = (isNumeric ? 'Number' : 'Text') + (takes === 'values' ? 's, with commas' : '');
 
   function findProblem(): string | undefined {
     if (!chosen) return 'Choose a feature or column first.';
     if (takes === 'list') return lists.includes(typed) ? undefined : 'Choose a list. New ones are made under Lists.';
-    if (isNumeric && !values.every((value) => /^-?\d+(\.\d+)?$/.test(value)))
-      return 'Enter a number, such as 1500 or 0.5.';
+    if (isNumeric) return numbers.find(({ problem }) => problem)?.problem;
     return values.includes('') ? 'Enter a text.' : undefined;
   }
 
@@ -100,9 +98,10 @@ export function Builder({ words, condition, onChange, onUnadded }: Props) {
   }, [onUnadded, name, isBegun]);
 
   function add() {
-    const operand = takes === 'list' ? quote(typed) : values.map(isNumeric ? String : quote).join(', ');
+    const operand =
+      takes === 'list' ? quote(typed) : (isNumeric ? numbers.map(({ value }) => value) : values.map(quote)).join(', ');
 
-    onChange(conjoin(condition, comparison.sql(name, operand)));
+    onChange(conjoin(condition, comparison.sql((isAmount && stream.amount_sql) || name, operand)));
     setName('');
     setLabel('');
     setTyped('');
@@ -140,6 +139,7 @@ export function Builder({ words, condition, onChange, onUnadded }: Props) {
           Add
         </Button>
       </div>
+      {isAmount && <small>Give the amount in whole units, such as 19.99.</small>}
       {chosen?.about && <small>{meaningOf(chosen)}</small>}
     </form>
   );

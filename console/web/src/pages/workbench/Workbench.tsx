@@ -187,7 +187,6 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
 
   if (found && JSON.stringify(found) !== baseline) setBaseline(JSON.stringify(found));
   useEffect(() => void refresh(['streams', 'rules', 'vocabulary']), [version]);
-  useRoute('streams', {}, { poll: 15_000 });
 
   const set: typeof setField = (...change) => {
     kept.renew(backtest);
@@ -250,6 +249,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
               )}
               {!rule && (
                 <Builder
+                  stream={stream}
                   words={words}
                   onUnadded={setUnadded}
                   condition={draft.condition}
