@@ -9,10 +9,16 @@ SELECT c, major_units(1999, c) FROM unnest('{EUR,usd,JPY," jpy ",KWD,CLF,points,
 SELECT major_units(1999, 'JPY'), major_units(1999, 'JPY'::mo_code), major_units(-5, 'kwd'::char(5)), major_units(1, NULL::text) IS NULL;
 
 -- The column of an amount is recognized if the expression only scales it
-SELECT e, m.* FROM unnest(ARRAY['risk_alert.major_units((cents)::numeric, cur)', 'risk_alert.major_units("A b", ''EUR''::text)',
-                                '((cents)::numeric * 0.01)', 'round(((cents)::numeric / 100.0), 2)',
-                                '(cents + fee)', '(risk_alert.major_units(cents, cur) * fx.rate)', '((cents * 0.01) + fee)']) e,
-                   risk_alert_internal._amount_column(NULL, e) m;
+CREATE TABLE public.mo_kinds (id int PRIMARY KEY, cents bigint, "A b" numeric, f float8, cur varchar(3), at date);
+SELECT FROM watch('mo_kinds', 'at');
+SELECT format('SELECT FROM alter_stream(''mo_kinds'', amount => %1$L); SELECT %1$L, m.* FROM streams s,'
+              ' risk_alert_internal._amount_column(s.amount, s.amount_sql) m WHERE s.stream = ''mo_kinds''', e)
+  FROM unnest(ARRAY['cents', 'major_units(cents, cur)', 'major_units(cents, cur::text)', 'major_units("A b", ''EUR'')', 'cents * 0.01',
+                    '"A b" * 0.01', 'f * 0.01', '"A b" / 100', 'round(cents / 100.0, 2)', 'cents / 100', 'cents * 0.01 + f',
+                    'major_units(cents, cur) * major_units("A b", cur)']) e 
+\set ECHO none
+\gexec
+\set ECHO all
 
 -- A table in cents, whose currency is in a column that its name does not give away
 CREATE TABLE public.mo_payouts (id int PRIMARY KEY, customer int, cents bigint, waehrung text, fraud bool, verdict text,
@@ -28,6 +34,8 @@ SELECT FROM import_rules('mo_payouts', :'rules');
 SELECT currency, currency_code IS NULL FROM streams WHERE stream = 'mo_payouts';
 SELECT r -> 'amount', r -> 'currency' FROM stream_rules('mo_payouts') r;
 SELECT money_lost FROM figures('mo_payouts');
+
+SELECT detail FROM audit_log('rules') WHERE object = 'mo_payouts';
 
 -- A limit must not add up these currencies, and has whole units
 \set VERBOSITY terse
@@ -66,13 +74,13 @@ SELECT money_paid FROM figures('mo_sales');
 ALTER TABLE mo_sales DROP iso;
 
 -- One currency for all rows; and what is refused
-SELECT alter_stream('mo_sales', currency => 'chf');
+SELECT alter_stream('mo_sales', currency => 'CHF');
 SELECT currency_code, money_paid FROM streams, figures(stream) WHERE stream = 'mo_sales';
 SELECT FROM import_rules('mo_sales', stream_rules('mo_sales') - 'currency');
 SELECT money_paid FROM figures('mo_sales');
-SELECT alter_stream('mo_sales', currency => 'euros');
+SELECT alter_stream('mo_sales', currency => 'cur');
 SELECT alter_stream('mo_sales', currency => 'iso, id');
 
-SELECT unwatch('mo_payouts', force => true), unwatch('mo_sales');
-DROP TABLE mo_payouts, mo_sales;
+SELECT unwatch('mo_payouts', force => true), unwatch('mo_sales'), unwatch('mo_kinds');
+DROP TABLE mo_payouts, mo_sales, mo_kinds;
 DROP TYPE mo_code;

@@ -102,10 +102,10 @@ await run({
     await search('4242');
     await ann.getByRole('link', { name: 'card 4242' }).click();
     await ann.getByRole('row', { name: /900.00 EUR Refused 1500 is over the limit of 1000/ }).waitFor();
-    await panel(ann, 'Limits').getByText('600 used, 400 left of 1,000').waitFor();
+    await panel(ann, 'Limits').getByText('600.00 used, 400.00 left of 1,000.00').waitFor();
     await button(ann, 'Change limit daily').click();
     await submitDialog(ann, 'Change', { Maximum: '3,000', Reason: 'a new kitchen' });
-    await panel(ann, 'Limits').getByText('600 used, 2,400 left of 3,000').waitFor();
+    await panel(ann, 'Limits').getByText('600.00 used, 2,400.00 left of 3,000.00').waitFor();
     await panel(ann, 'History').getByText('a new kitchen').waitFor();
     assert.equal(pay(102, 900), 'approve');
     await checkBothLooks(ann);

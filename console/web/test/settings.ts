@@ -52,7 +52,7 @@ await run({
     await choose('Fires if', 'shop_count_1h');
     await ada.getByRole('textbox', { name: 'Condition' }).waitFor();
     await checkBothLooks(ada);
-    await ada.getByPlaceholder('Number').fill('1,5');
+    await ada.getByPlaceholder('Number').fill('1,5,');
     assert.match((await button(ada, 'Add').getAttribute('title')) ?? '', /Enter a number/);
     await ada.getByPlaceholder('Number').fill('3');
     await button(ada, 'Add').click();

@@ -16,14 +16,14 @@ await run({
     sql(`CREATE TABLE payouts (id serial PRIMARY KEY, customer_id int, cents bigint, devise text, state text DEFAULT 'pending',
                                is_fraud bool, created_at timestamptz DEFAULT now(), updated_at timestamptz);
          CREATE INDEX ON payouts (customer_id, created_at);
-         CREATE INDEX ON payouts (customer_id, devise, created_at);
+         CREATE INDEX ON payouts (customer_id, upper(devise), created_at);
          GRANT SELECT, TRIGGER ON payouts TO ada;
          INSERT INTO payouts (customer_id, cents, devise, state, is_fraud, created_at)
-         SELECT n % 20, 1000 + n * 37, (ARRAY['usd', 'jpy'])[1 + n % 2], (ARRAY['succeeded', 'failed', 'pending'])[1 + n % 3],
+         SELECT n % 20, 1000 + n * 37, (ARRAY['usd', 'jpy'])[1 + n % 2], (ARRAY['succeeded', 'unsuccessful', 'not_sent'])[1 + n % 3],
                 n % 5 = 0, now() - interval '3 days' + n * interval '10 minutes' FROM generate_series(1, 120) n`);
     ada = await logIn('ada', '/setup?table=public.payouts');
     await ada.getByRole('row', { name: /cents 5440, state succeeded 54\.40 USD Paid/ }).waitFor();
-    await ada.getByRole('row', { name: /cents 5255, state failed 5,255 JPY Void/ }).waitFor();
+    await ada.getByRole('row', { name: /cents 5255, state unsuccessful 5,255 JPY Void/ }).waitFor();
     await checkBothLooks(ada);
     await button(ada, 'Watch this table').click();
     await button(ada, 'Add a limit').waitFor();
@@ -45,6 +45,8 @@ await run({
       ['€100', 'Read as 100'],
       ['0,5 usd', 'Read as 0.5'],
       ['1.000', 'This could be 1,000 or a fraction. Write 1000, or 1.0000 for the fraction.'],
+      ['50%', 'Enter a number, such as 1500, 1,500 or 1.500,50.'],
+      ['US$100.5', 'Read as 100.5'],
       ['1,00,0', 'Enter a number, such as 1500, 1,500 or 1.500,50.'],
       ['1.000,50', 'Read as 1000.50'],
     ] as const) {
@@ -66,7 +68,7 @@ await run({
     assert.equal(sql('SELECT maximum, refunds, warn_at FROM risk_alert.limits'), '1000.50|t|0.8');
     sql("SELECT risk_alert.alter_screen('payouts', timeout => '1 minute')");
     pay(77, 100050, 'usd');
-    assert.throws(() => pay(77, 1, 'usd'), /1000.51 is over the limit of 1000.50/);
+    assert.throws(() => pay(77, 1, 'USD'), /1000.51 is over the limit of 1000.50/);
     assert.throws(() => pay(78, 1001, 'jpy'), /1001 is over the limit/);
     sql("SELECT risk_alert.drain('3 minutes')");
   },
@@ -103,6 +105,10 @@ await run({
     await checkBothLooks(ada);
     await submitDialog(ada, 'Save');
     assert.equal(sql("SELECT amount FROM risk_alert.payment_fates('payouts', event_keys => '{1}')"), '10.37');
+    await panel(ada, 'Stream').getByText('Hundredths').waitFor();
+    await goTo(ada, 'Payments');
+    await ada.getByRole('row', { name: /10\.01 JPY/ }).waitFor();
+    await ada.goBack();
   },
 
   'a change of the screen says truly what it has done': async () => {

@@ -34,7 +34,9 @@ CREATE FUNCTION risk_alert_internal._in_words(value text) RETURNS text
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT CASE WHEN value ~ '^[[{]"' THEN translate(value, '[]{}"', '')
+                WHEN m.column_name IS NOT NULL THEN m.column_name || COALESCE(' times ' || m.factor, ' in minor units')
                 ELSE regexp_replace(value, '(?:[(]([-0-9.]+)[)]|(?<=['')]))::(?:double precision|character varying|[a-z0-9_.]+)(?:[[][]])?', E'\\1', 'g') END
+      FROM risk_alert_internal._amount_column(NULL, regexp_replace(value, '^major_units', 'risk_alert.major_units')) m
 $$;
 COMMENT ON FUNCTION risk_alert_internal._in_words(text) IS 'internal: the value of an attribute, without casts and the punctuation of JSON';
 
@@ -54,7 +56,7 @@ AS $$
                   '{stream,screen,reference,feature,limit,sanctions check,model,rule}'::text[]) WITH ORDINALITY k (member, kind, n) USING (member),
            LATERAL (SELECT CASE WHEN o.old IS NULL THEN 'add' WHEN o.new IS NULL THEN 'remove' ELSE 'change' END,
                            string_agg(CASE WHEN in_words AND (key ~ '(condition|^match|^order_by|^trigger|^altered_.*)$'
-                                                              OR concat(v.old, v.new) ~ 'risk_alert[.][a-z_]+[(]')
+                                                              OR concat(w.old, w.new) ~ 'risk_alert[.][a-z_]+[(]')
                                            THEN CASE WHEN o.old IS NOT NULL THEN w.name || ' changes' END
                                            WHEN o.old IS NULL THEN format('%s is %s', w.name, w.new)
                                            WHEN w.new IS NULL THEN format('%s is no longer %s', w.name, w.old)

@@ -9,7 +9,7 @@ COMMENT ON FUNCTION risk_alert.major_units(numeric, anycompatible) IS
     'converts an amount from the minor unit that its currency has in ISO 4217: 1999 is 19.99 in EUR, 1999 in JPY, and 1.999 in KWD. '
     'The code may be in lower case. An unknown currency has two decimals';
 
--- Within a change of a stream.  Three capitals are a currency's code, and so are three letters that name no column.
+-- Within a change of a stream.  Three capitals are a currency's code, and any other text names a column.
 CREATE FUNCTION risk_alert_internal._change_currency(s risk_alert.stream, currency text, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -23,9 +23,8 @@ BEGIN
     o.stream_id := s.stream_id;
     o.currency := NULL;
     o.currency_code := NULL;
-    IF currency COLLATE "C" ~ '^[A-Z]{3}$' OR currency COLLATE "C" ~ '^[a-z]{3}$' AND NOT EXISTS (
-           SELECT FROM pg_attribute a WHERE (a.attrelid, a.attname::text) = (s.relation::oid, currency) AND a.attnum > 0) THEN
-        o.currency_code := upper(currency COLLATE "C");
+    IF currency COLLATE "C" ~ '^[A-Z]{3}$' THEN
+        o.currency_code := currency;
     ELSIF btrim(currency) <> '' THEN
         columns := risk_alert_internal._check_entity(s.stream_id, currency, caller);
         IF cardinality(columns) <> 1 THEN
@@ -51,8 +50,9 @@ AS $$
            CASE WHEN amount IS NOT NULL THEN 1 WHEN scaled[2] = '*' THEN scaled[3]::numeric
                 ELSE trim_scale(1 / NULLIF(scaled[3]::numeric, 0)) END
       FROM CAST('\(*("(?:[^"]|"")+"|[a-z_]\w*)(?:\)::numeric)?' AS text) operand,
-           regexp_match(amount_sql, '^risk_alert\.major_units\(' || operand || ', ') minor,
-           regexp_match(amount_sql, '^(?:round)?' || operand || ' ([*/]) \(?([0-9.]+)(?:\)::numeric)?\)(?:, [0-9]\))?$') scaled
+           regexp_match(amount_sql, '^risk_alert\.major_units\(' || operand || ', \(?[^()]*(?:\)::text)?\)$') minor,
+           regexp_match(amount_sql, '^(?:round)?' || operand || ' ([*/]) \(?([0-9]+\.[0-9]+|[0-9]+(?=\)::numeric))'
+                                    || '(?:\)::numeric|\)::double precision)?(?:\), [0-9]\))?$') scaled
 $$;
 COMMENT ON FUNCTION risk_alert_internal._amount_column(name, text) IS 'internal: the column of an amount, and what it is multiplied by';
 

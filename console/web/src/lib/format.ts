@@ -61,8 +61,13 @@ export function plural(value: Figure, noun: string): string {
 
 export const capitalise = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 
+/** Returns the column of a part of an entity such as `lower("Email")`. */
+export const partText = (part: string) =>
+  part.replace(/^(?:upper|lower)\(+([^()]+)\)(?:::\w+\))?$/, '$1').replaceAll('"', '');
+
 /** Returns `card_id 7` for `card_id=7`. */
-export const entityText = (entity: string) => entity.replace(/(^|, )([^=,]*)=/g, '$1$2 ');
+export const entityText = (entity: string) =>
+  entity.replace(/(^|, )([^=,]*)=/g, (_, comma: string, part: string) => `${comma}${partText(part)} `);
 
 const dateFormat = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', timeZone: 'UTC' });
 

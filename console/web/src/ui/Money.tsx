@@ -39,20 +39,21 @@ async function findCurrency(stream: string, of: Owned): Promise<string | null> {
   );
 }
 
-/** Formats an amount.  Alerts and reviews do not store a currency, so in a stream with several it is looked up. */
-export function useMoney({ stream: name, amount, event_key, alert_id }: Owned): string {
+/** Alerts and reviews do not store a currency, so in a stream with several it is looked up. */
+export function useCurrency({ stream: name, amount, event_key, alert_id }: Owned): string | null | undefined {
   const stream = useStream(name);
   const of = event_key ? { amount, event_key } : { amount, alert_id };
   const { data } = useQuery({
     queryKey: ['currencies', name, of],
     queryFn: () => findCurrency(name ?? '', of),
     staleTime: 60_000,
-    enabled: !!(stream?.has_currencies && stream.readable && amount),
+    enabled: !!(stream?.has_currencies && stream.readable && amount && (event_key ?? alert_id)),
   });
 
-  return moneyText(amount, data ?? stream?.currency_code);
+  return data ?? stream?.currency_code;
 }
 
+export const useMoney = (of: Owned) => moneyText(of.amount, useCurrency(of));
 export const Money = ({ of }: { of: Owned }) => useMoney(of);
 
 const ALL_CURRENCIES = { currencies: Intl.supportedValuesOf('currency') };

@@ -6,19 +6,20 @@ import { looksLikeNumber, moneyText, readNumber } from '../lib/money';
 interface Props extends Omit<ComponentProps<'input'>, 'value' | 'onChange'> {
   initial?: string;
   currency?: string | null;
+  isPercentage?: boolean;
   /** Takes a text that is no number as it is */
   allowsSql?: boolean;
   /** Gets the number in plain digits, or an empty text while there is none */
   onChange?: (value: string) => void;
 }
 
-export function NumberInput({ initial = '', currency, allowsSql, name, onChange, ...rest }: Props) {
+export function NumberInput({ initial = '', currency, isPercentage, allowsSql, name, onChange, ...rest }: Props) {
   const [saved] = useState(initial);
   const [typed, setTyped] = useState(initial);
   const read = (text: string) =>
     !text.trim() || text === saved || (allowsSql && !looksLikeNumber(text))
       ? { value: text.trim(), problem: undefined }
-      : readNumber(text, currency);
+      : readNumber(isPercentage ? text.replace('%', '') : text, currency);
   const { value = '', problem } = read(typed);
 
   return (

@@ -101,7 +101,7 @@ foreach my $db (qw(postgres twin))
 ALTER TABLE payments ADD fraud bool;
 CREATE TABLE visits (id int PRIMARY KEY, at date);
 CREATE TABLE spare (LIKE visits INCLUDING ALL);
-SELECT risk_alert.watch('spare', 'at');
+SELECT risk_alert.watch('spare', 'at'), risk_alert.watch('visits', 'at');
 GRANT SELECT, TRIGGER ON payments, visits, spare TO reader, admin, analyst, author;
 GRANT CREATE ON SCHEMA public TO admin;
 CREATE EXTENSION citext;

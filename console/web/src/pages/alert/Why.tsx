@@ -10,6 +10,7 @@ import { Panel, Rows } from '../../ui/Panel';
 import { Condition } from '../../ui/Sql';
 import { Badge } from '../../ui/values';
 import { useDescriptions } from '../rules/descriptions';
+import { useCurrency } from '../../ui/Money';
 import { useLimitFormat } from '../rules/Limits';
 import { findsText } from '../sanctions/Checks';
 import { tuneUrl } from './Actions';
@@ -117,7 +118,7 @@ export function useGeneratedText(stream: string) {
 }
 
 /** Shows the parts of one rule's condition.  A condition without AND or OR is its own only part. */
-export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
+export function Parts({ stream, eventKey, parts }: { stream: string; eventKey?: string | null; parts: Part[] }) {
   const generatedText = useGeneratedText(stream);
   const format = useLimitFormat(stream, parts[0]?.rule ?? '');
   const all = parts.filter(
@@ -129,13 +130,14 @@ export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
   // The list reads as "all of these", so any other structure is shown too.
   const isNested = parts.length > 1 && /\b(OR|NOT)\b/.test(whole?.condition.replaceAll('IS NOT NULL', '') ?? '');
   const words = whole && generatedText(whole.rule, whole.condition);
+  const currency = useCurrency({ stream, event_key: eventKey, amount: words ? whole.actual : null });
 
   if (words) {
     return (
       <>
         <p className="muted">
           {whole.actual !== null && whole.threshold !== null
-            ? `Used with this payment: ${format(whole.actual)}. Usual maximum: ${format(whole.threshold)}.`
+            ? `Used with this payment: ${format(whole.actual, currency)}. Usual maximum: ${format(whole.threshold, currency)}.`
             : whole.holds === false
               ? 'It does not apply.'
               : words}
@@ -230,10 +232,10 @@ export function Why({ alert, isOther }: { alert: Alert; isOther?: boolean }) {
           {descriptionOf(rule) ? (
             <details className="conditions">
               <summary>{descriptionOf(rule)}</summary>
-              <Parts stream={alert.stream} parts={partsOf(rule)} />
+              <Parts stream={alert.stream} eventKey={alert.event_key} parts={partsOf(rule)} />
             </details>
           ) : (
-            <Parts stream={alert.stream} parts={partsOf(rule)} />
+            <Parts stream={alert.stream} eventKey={alert.event_key} parts={partsOf(rule)} />
           )}
         </div>
       ))}
@@ -254,7 +256,7 @@ export function Why({ alert, isOther }: { alert: Alert; isOther?: boolean }) {
                         rule
                       )}
                     </h3>
-                    <Parts stream={alert.stream} parts={partsOf(rule)} />
+                    <Parts stream={alert.stream} eventKey={alert.event_key} parts={partsOf(rule)} />
                   </div>
                 ))}
               </details>

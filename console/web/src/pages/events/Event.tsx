@@ -5,6 +5,7 @@ import type { FoundEvent, Refusal } from '../../api/eventRows';
 import { type Query, useRoute } from '../../api/queries';
 import type { Stream } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
+import { valueText } from '../../lib/format';
 import { alertUrl, Link, url, useParams } from '../../lib/router';
 import { Button } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
@@ -202,7 +203,7 @@ function PresentRules({ stream, eventKey }: { stream: string; eventKey: string }
             [...new Set(parts.map((part) => part.rule))].map((rule) => (
               <div key={rule} className="fired">
                 <h3>{rule}</h3>
-                <Parts stream={stream} parts={parts.filter((part) => part.rule === rule)} />
+                <Parts stream={stream} eventKey={eventKey} parts={parts.filter((part) => part.rule === rule)} />
               </div>
             ))
           }

@@ -3,7 +3,7 @@
 import type { Party, PartyLimit } from '../../api/partyRows';
 import type { Query } from '../../api/queries';
 import { cannotWork, useStream, useViewer } from '../../api/viewer';
-import { ratio } from '../../lib/format';
+import { partText, ratio } from '../../lib/format';
 import { Button } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
 import { OptionalPanel } from '../../ui/Panel';
@@ -15,13 +15,13 @@ function Room({ limit, party }: { limit: PartyLimit; party: Party }) {
   const viewer = useViewer();
   const { stream, name, entity, maximum, used, left, frees_at, overridden, until } = limit;
   const { currency: column, currency_code } = useStream(stream) ?? {};
-  const currency = currency_code ?? entity[column ?? ''];
+  const currency = currency_code ?? Object.entries(entity).find(([part]) => partText(part) === column)?.[1];
   const format = useLimitFormat(stream, name);
 
   // A limit can be for the party's owner, or for the party in one currency.
   const scope = Object.entries(entity)
     .filter(([, value]) => value !== party.value)
-    .map((part) => part.join(' '));
+    .map(([part, value]) => `${partText(part)} ${value}`);
 
   return (
     <div className="room">

@@ -5,6 +5,7 @@ import type { Params } from '../../api/client';
 import type { Party, PartyAction, PartyLimit } from '../../api/partyRows';
 import { PARTY_ROUTES } from '../../api/queries';
 import { cannotWork, useViewer } from '../../api/viewer';
+import { partText } from '../../lib/format';
 import { Button, Field, type Option, Select } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { NumberInput } from '../../ui/NumberInput';
@@ -63,7 +64,7 @@ interface OverrideProps {
 
 export function OverrideLimit({ limit: { stream, name, entity, overridden }, present, currency }: OverrideProps) {
   const whose = Object.entries(entity)
-    .map((part) => part.join(' '))
+    .map(([part, value]) => `${partText(part)} ${value}`)
     .join(', ');
 
   return (

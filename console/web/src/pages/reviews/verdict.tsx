@@ -100,15 +100,22 @@ export function useObjections(alert: Alert, payment: Payment | undefined, event:
 
   // A case about the party itself need not have this alert.
   const search = alert.entity?.slice(0, 200);
-  const named = useRoute('cases', payment && search ? { state: 'closed', search, max_rows: 5 } : null, fresh);
-  const frauds = [own, named]
-    .flatMap((query) => query.data?.rows ?? [])
+  const named = useRoute('cases', payment && search ? { state: 'closed', search, max_rows: 200 } : null, fresh);
+  const failed = [blocks, own, named].find(({ error }) => error)?.error;
+  const frauds = [
+    ...(own.data?.rows ?? []),
+    ...(named.data?.rows.filter(({ entity }) => entity === alert.entity) ?? []),
+  ]
     .filter(({ outcome }) => outcome === 'true_positive' || outcome === 'reported')
     .map(({ case_id, title }) => `Case ${case_id}, “${title}”, was closed as fraud.`);
 
   return {
     isLoading: [blocks, own, named].some((query) => query.isFetching && !query.isFetchedAfterMount),
-    texts: [...(blocks.data?.rows ?? []).map(({ reason }) => `${capitalise(reason)}.`), ...new Set(frauds)],
+    texts: [
+      ...(blocks.data?.rows ?? []).map(({ reason }) => `${capitalise(reason)}.`),
+      ...new Set(frauds),
+      ...(failed ? [`Blocks and cases could not be checked: ${failed.message}.`] : []),
+    ],
   };
 }
 

@@ -3,7 +3,7 @@
 import type { Stream } from '../../api/rows';
 import type { Options } from '../../api/setupRows';
 import { useStream } from '../../api/viewer';
-import { rounded } from '../../lib/format';
+import { partText, rounded } from '../../lib/format';
 import { moneyText } from '../../lib/money';
 import { Panel, Rows } from '../../ui/Panel';
 import { Code } from '../../ui/Sql';
@@ -33,7 +33,7 @@ function Description({ stream, name, options }: { stream: string; name: string; 
     <p>
       At most {/^[\d.]+$/.test(maximum) ? format(maximum) : <Code text={maximum} />}
       {!amount && ' payments'}
-      {entity && ` for each ${entity.replaceAll('"', '').replaceAll(', ', ' and ')}`}{' '}
+      {entity && ` for each ${entity.split(', ').map(partText).join(' and ')}`}{' '}
       {period ?? (!since ? `within ${within}` : within ? `since ${since}` : `per ${since}`)}
       {zone && ` in ${zone}`}
       {anchor && `, counted from ${anchor}`}

@@ -1,16 +1,17 @@
 // The buttons and dialogs that add, change and drop one object of a stream.
 
 import { useState } from 'react';
+import { call } from '../../api/client';
 import { refresh, RULE_ROUTES } from '../../api/queries';
 import type { Stream } from '../../api/rows';
-import type { Options } from '../../api/setupRows';
+import type { Options, TableColumn } from '../../api/setupRows';
 import { cannotConfigure, cannotPropose, useViewer } from '../../api/viewer';
 import { Button, Field } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
 import { Callout } from '../../ui/messages';
 import { toast, toastError } from '../../ui/toast';
 import { ChangeDialog } from './ChangeDialog';
-import { readObjects, useObjects } from './document';
+import { quoted, readObjects, unquoted, useObjects } from './document';
 import { MissingIndexes } from './notices';
 import { OptionFields } from './OptionFields';
 import { changedOptions, FIELDS, isInterval } from './options';
@@ -23,20 +24,25 @@ interface Target {
   name?: string;
 }
 
-type DialogProps = Target & { saved: Options | null };
+type DialogProps = Target & { saved: Options | null; proposed?: Options };
 
 const noun = (kind: string) => (kind === 'lifecycle' ? 'life cycle' : kind);
 const describe = (kind: string, name?: string) => (name ? `${kind} ${name}` : `the ${noun(kind)}`);
 
 const hasWindow = (kind: string) => kind === 'feature' || kind === 'limit';
 
-const quoted = (name: string) => (/^[a-z_][a-z\d_]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`);
+/** A new limit caps the money of the stream's entity in each currency.  Other capitals must not get other room. */
+function proposeLimit({ entity, currency, has_currencies, amount_sql }: Stream, columns: TableColumn[]): Options {
+  const parts = [...new Set(entity ? [...entity, ...(has_currencies && currency ? [currency] : [])] : [])].map(
+    (part) => {
+      const { name = part, type = '' } = columns.find((column) => unquoted(column.name) === part) ?? {};
+      const fold = part === currency ? 'upper' : /mail/i.test(part) && 'lower';
 
-/** A new limit caps the money of the stream's entity, in each currency. */
-function proposeLimit({ entity, currency, has_currencies, amount_sql }: Stream): Options {
-  const parts = entity ? [...entity, ...(has_currencies && currency ? [currency] : [])] : [];
+      return fold && /^(text|character)/.test(type) ? `${fold}(${name})` : name;
+    },
+  );
 
-  return { entity: [...new Set(parts)].map(quoted).join(', '), amount: amount_sql ?? '' };
+  return { entity: parts.join(', '), amount: amount_sql ?? '' };
 }
 
 /** Returns why a form must not be saved yet. */
@@ -56,9 +62,9 @@ function findProblem(kind: Target['kind'], saved: Options | null, set: Options):
 }
 
 /** Sends only the edited options, so all others keep their values. */
-function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) {
+function EditDialog({ stream, kind, name: savedName = '', saved, proposed = {} }: DialogProps) {
   const [name, setName] = useState(savedName);
-  const [edits, setEdits] = useState(kind === 'limit' && !saved ? proposeLimit(stream) : {});
+  const [edits, setEdits] = useState(proposed);
   const set = changedOptions(FIELDS[kind], saved ?? {}, edits);
   const values = { ...saved, ...edits };
   const { objects } = useObjects(stream.stream);
@@ -149,7 +155,13 @@ export function EditButton({ action, ...target }: Target & { action: 'Add' | 'Ch
   const isForAnalysts = hasWindow(kind) || (kind === 'stream' && action === 'Change');
 
   async function open() {
-    if (action === 'Add') return openDialog(<EditDialog {...target} saved={null} />);
+    if (action === 'Add') {
+      const { rows } = await call('table_columns', { table_name: stream.table_name });
+
+      return openDialog(
+        <EditDialog {...target} saved={null} proposed={kind === 'limit' ? proposeLimit(stream, rows) : {}} />,
+      );
+    }
 
     const rows = await readObjects(stream.stream);
     const saved = rows.find((row) => row.kind === kind && row.name === name)?.options;

@@ -73,7 +73,14 @@ function Input({ field, known, value = '', onChange }: InputProps) {
   if (type) {
     const currency = type === 'maximum' ? known.stream?.currency_code : null;
 
-    return <NumberInput initial={value} allowsSql={type === 'maximum'} {...{ currency, required, onChange }} />;
+    return (
+      <NumberInput
+        initial={value}
+        allowsSql={type === 'maximum'}
+        isPercentage={type === 'percentage'}
+        {...{ currency, required, onChange }}
+      />
+    );
   }
   return (
     <>

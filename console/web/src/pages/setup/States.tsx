@@ -16,16 +16,24 @@ const MEANINGS = [
 
 /** What a status seems to mean.  The first that matches decides. */
 const WORDS = [
-  ['', /^(un|not_?|in)(paid|captured|complete|settled|sent|processed)|requires|pending|await/i],
-  ['void', /fail|declin|cancel|void|reject|error|expired|denied|abort|revers|refused|returned|^false$/i],
+  [
+    'void',
+    /fail|declin|cancel|void|reject|error|expired|denied|abort|abandon|revers|refused|returned|unsuccess|^false$/i,
+  ],
+  ['', /^(un|not|incomplete)|require|pending|await|capturable/i],
   [
     'paid',
-    /paid|succe|settle|capture|complete|sent|sending|transit|posted|done|charge|refund|disput|executed|processed|booked|cleared|^true$/i,
+    /(?<![a-z])(paid|succe|settle|capture|complete|sent|sending|transit|posted|done|charge|refund|disput|executed|processed|booked|cleared|true$)/i,
   ],
 ] as const;
 
 export const proposeMeanings = (values: string[]) =>
-  new Map(values.map((value) => [value, WORDS.find(([, words]) => words.test(value))?.[0] ?? '']));
+  new Map(
+    values.map((value) => [
+      value,
+      WORDS.find(([, words]) => words.test(value.replace(/([a-z])([A-Z])/g, '$1 $2')))?.[0] ?? '',
+    ]),
+  );
 
 const literal = (value: string) => `'${value.replaceAll("'", "''")}'`;
 

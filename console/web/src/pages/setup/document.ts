@@ -28,6 +28,7 @@ const NUMBERS = ['review_at', 'deny_at', 'last'];
 const BOOLEANS = ['reads_decision', 'include_current', 'updates', 'refunds'];
 const EXPRESSIONS = /^(entity|lookup|amount|label|aggregate|filter|since|match|order_by|maximum|(former_)?condition)$/;
 
+export const quoted = (name: string) => (/^[a-z_][a-z\d_]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`);
 export const unquoted = (name: string) => name.replace(/^"|"$/g, '').replaceAll('""', '"');
 
 /** The forms ask for a column and its unit, where the document has an expression for whole units. */
@@ -198,7 +199,7 @@ function withChange(document: Json, { kind, name, expect, set = {}, drop }: Chan
     return { ...document, screen: drop ? undefined : withOptions(screen, set) };
   }
 
-  const spelled = kind === 'feature' && !/^[a-z_][a-z\d_]*$/.test(name) ? `"${name.replaceAll('"', '""')}"` : name;
+  const spelled = kind === 'feature' ? quoted(name) : name;
   const list = [...listOf(document, kind), ...(expect ? [] : [{ name: spelled }])];
 
   return {

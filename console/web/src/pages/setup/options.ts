@@ -25,7 +25,7 @@ export interface OptionField {
   /** Hides the field, and removes its value, unless this holds */
   when?: (values: Options) => boolean;
   /** A maximum is a number or an expression */
-  type?: 'number' | 'maximum' | 'sql' | 'parties';
+  type?: 'number' | 'percentage' | 'maximum' | 'sql' | 'parties';
   /** The only values, with their labels.  The first is the default. */
   choices?: (readonly [string, string])[];
   /** The only values, where they depend on the database */
@@ -303,7 +303,12 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
         ['true', 'Make room once they are paid'],
       ],
     },
-    { key: 'warn_at', label: 'Warn at', hint: 'The percentage of the maximum that raises an alert', type: 'number' },
+    {
+      key: 'warn_at',
+      label: 'Warn at',
+      hint: 'The percentage of the maximum that raises an alert',
+      type: 'percentage',
+    },
     {
       key: 'status',
       label: 'Status',
@@ -378,7 +383,9 @@ export const isInterval = (field: OptionField) => field.suggest === lengths || f
 
 /** Returns the values that differ from the saved options.  A hidden field has none. */
 export function changedOptions(fields: OptionField[], saved: Options, edits: Options): Options {
-  const hidden = fields.filter(({ when }) => when?.({ ...saved, ...edits }) === false).map(({ key }) => key);
+  const hidden = fields
+    .filter(({ key, when }) => when && !when({ ...saved, ...edits }) && (when(saved) || key in edits))
+    .map(({ key }) => key);
 
   return Object.fromEntries(
     [...Object.keys(edits), ...hidden]

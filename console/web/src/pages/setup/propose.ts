@@ -22,12 +22,20 @@ export function propose(columns: ProfiledColumn[]): Options {
   const status = best(of('SEB'), /^(status|state)$/i, /status|state$/i, /^(is_?)?(paid|success|captured)/i);
   const parties = columns.filter((c) => 'SNU'.includes(c.category) && PARTY.test(c.name) && !NO_PARTY.test(c.name));
   const conditions = status && toConditions(status.name, proposeMeanings(status.values));
-  const isWhole = (c: ProfiledColumn) => /int/.test(c.type) || (c.values.length > 0 && !c.values.join().includes('.'));
+  const isWhole = (c: ProfiledColumn) =>
+    /int/.test(c.type) || (c.type === 'numeric' && c.values.length > 0 && !c.values.join().includes('.'));
 
   return {
     event_time: time?.name,
     amount: amount?.name,
-    unit: amount && (isWhole(amount) || /cents|minor/i.test(amount.name)) ? 'minor' : '',
+    unit:
+      amount && isWhole(amount)
+        ? currency?.category === 'N'
+          ? 'hundredths'
+          : 'minor'
+        : /cents/i.test(amount?.name ?? '')
+          ? 'hundredths'
+          : '',
     currency: currency?.name,
     entity: best(parties, /customer|client|payer|sender|user/i, /card|account|wallet/i, /./)?.name,
     parties: parties[0] && JSON.stringify(Object.fromEntries(parties.map((c) => [c.name, unquoted(c.name)]))),
