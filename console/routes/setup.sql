@@ -53,14 +53,15 @@ SELECT c.* FROM risk_alert.on_all_nodes(format(
 
 -- The document is sent as text, so that its numbers keep their type.
 -- route: read stream_rules(stream)
-SELECT risk_alert.stream_rules($1)::text AS rules,
-       (SELECT quote_ident(currency) FROM risk_alert.streams WHERE stream = $1) AS currency,
+SELECT risk_alert.stream_rules($1)::text AS rules, quote_ident(s.currency) AS currency,
+       COALESCE(s.amount_sql, quote_ident(s.amount)) AS amount_sql,
        (SELECT jsonb_object_agg(severity, concat_ws(' ', NULLIF(d, 0) || CASE d WHEN 1 THEN ' day' ELSE ' days' END,
                                                     NULLIF(h, 0) || CASE h WHEN 1 THEN ' hour' ELSE ' hours' END,
                                                     NULLIF(m, 0) || CASE m WHEN 1 THEN ' minute' ELSE ' minutes' END,
                                                     NULLIF(s, 0) || CASE s WHEN 1 THEN ' second' ELSE ' seconds' END))
         FROM risk_alert.deadlines, trim_scale(extract(epoch FROM within)) t,
-             LATERAL (SELECT div(t, 86400), div(t % 86400, 3600), div(t % 3600, 60), t % 60) p (d, h, m, s)) AS deadlines;
+             LATERAL (SELECT div(t, 86400), div(t % 86400, 3600), div(t % 3600, 60), t % 60) p (d, h, m, s)) AS deadlines
+FROM (SELECT) one LEFT JOIN risk_alert.streams s ON s.stream = $1;
 
 -- route: write import_rules(stream, rules)
 SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.import_rules(%L, %L)', $1::text, $2::text)) AS version;

@@ -35,7 +35,6 @@ SELECT currency, currency_code IS NULL FROM streams WHERE stream = 'mo_payouts';
 SELECT r -> 'amount', r -> 'currency' FROM stream_rules('mo_payouts') r;
 SELECT money_lost FROM figures('mo_payouts');
 
-SELECT detail FROM audit_log('rules') WHERE object = 'mo_payouts';
 
 -- A limit must not add up these currencies, and has whole units
 \set VERBOSITY terse
@@ -46,6 +45,7 @@ SELECT create_limit('mo_payouts', 'daily', 'customer, waehrung', 'major_units(ce
 INSERT INTO mo_payouts VALUES (6, 4, 10000, 'EUR', false, NULL, 'new');
 INSERT INTO mo_payouts VALUES (7, 5, 101, 'JPY', false, NULL, 'new');
 INSERT INTO mo_payouts VALUES (8, 4, 1, 'EUR', false, NULL, 'new');
+SELECT detail FROM audit_log('rules') WHERE object = 'mo_payouts' AND detail ~ 'daily';
 SELECT drain();
 SELECT event_key, amount, currency, fate FROM payment_fates('mo_payouts', event_keys => '{6,7,8}') ORDER BY 1;
 SELECT event_key, amount, currency, fate FROM party_payments('customer', '5') WHERE stream = 'mo_payouts';

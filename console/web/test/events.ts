@@ -182,7 +182,7 @@ await run({
   'an alert shows the refused attempts of its entity': async () => {
     sql("INSERT INTO payments (card_id, shop, amount) VALUES (90, 'kiosk', 300); SELECT risk_alert.drain('3 minutes')");
     await ann.goto(`/alerts/${sql("SELECT max(alert_id) FROM risk_alert.alerts WHERE entity = 'card_id=90'")}`);
-    await panel(ann, 'Refused attempts of this card_id')
+    await panel(ann, 'Attempts of this card_id that were not stored')
       .getByRole('row', { name: /listed/ })
       .waitFor();
   },

@@ -135,7 +135,8 @@ await run({
          CREATE INDEX ON yen (card, at);
          GRANT SELECT ON yen TO ada;
          SELECT risk_alert.watch('yen', 'at');
-         SELECT risk_alert.install_pack('yen', 'card_payments', backtest => '0')`);
+         SELECT risk_alert.install_pack('yen', 'card_payments', backtest => '0');
+         SELECT risk_alert.create_rule('yen', 'own', 'amount > 90000', decision => 'review')`);
     await ada.goto('/setup?stream=yen');
     await ada.getByRole('link', { name: 'Fit the rules' }).click();
     await ada.getByLabel('How many alerts a day can you work on?').fill('20');
@@ -145,6 +146,10 @@ await run({
     await button(ada, 'Apply').click();
     await submitDialog(ada, 'Apply');
     await button(ada, 'Count alerts').waitFor();
+
+    // The user's own rule was not ticked.
+    assert.match(sql("SELECT status, condition FROM risk_alert.rules WHERE rule = 'own'"), /^active.*90000/);
+    sql("SELECT risk_alert.drop_rule('yen', 'own')");
 
     const perDay = sql(`SELECT count(*) / 3 FROM risk_alert.backtest_events('yen', now() - interval '3 days')
                         WHERE decision = 'review'`);

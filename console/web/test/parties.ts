@@ -163,9 +163,9 @@ await run({
     // Analysts have denied 4, 8, 12, 16, 20 and 21.  The screen has refused 104, and 106 of the blocked card.
     const expected = sql(`
       SELECT json_build_object(
-        'Money lost, EUR', to_char(sum(amount) FILTER (WHERE id = 101), 'FM990.00'),
-        'Money stopped, EUR', to_char(sum(amount) FILTER (WHERE decision = 'deny' AND id <> 24), 'FM990.00'),
-        'Money lost, USD', to_char(sum(amount) FILTER (WHERE chargeback), 'FM990.00'), 'Money stopped, USD', '0.00',
+        'Money lost, EUR', to_char(sum(amount) FILTER (WHERE id = 101), 'FM990.00 "EUR"'),
+        'Money stopped, EUR', to_char(sum(amount) FILTER (WHERE decision = 'deny' AND id <> 24), 'FM990.00 "EUR"'),
+        'Money lost, USD', to_char(sum(amount) FILTER (WHERE chargeback), 'FM990.00 "USD"'), 'Money stopped, USD', '0.00 USD',
         'Honest customers stopped', '2',
         'Decline rate', round(100.0 * (count(*) FILTER (WHERE decision = 'deny') + 2) / (count(*) + 2)) || '%',
         'Fraud rate', round(200.0 / count(*) FILTER (WHERE decision = 'approve'), 1) || '%',

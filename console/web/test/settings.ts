@@ -211,10 +211,10 @@ await run({
          SELECT risk_alert.watch('tickets', 'at')`);
     await ada.goto('/rules?stream=tickets');
     await button(ada, 'Add a limit').click();
+    await ada.getByLabel('What counts').selectOption('price');
     await submitDialog(ada, 'Propose', {
       Name: 'daily',
       'For each': 'card',
-      Amount: 'price',
       Within: '1 day',
       Maximum: '1000',
       Why: 'policy',
@@ -224,7 +224,7 @@ await run({
     assert.equal(left(), '400');
 
     await ada.goto('/rules?stream=tickets');
-    await panel(ada, 'Limits').getByText('At most 1000 of price for each card within 1 day').waitFor();
+    await panel(ada, 'Limits').getByText('At most 1,000 in price for each card within 1 day').waitFor();
     await checkBothLooks(ada);
     await button(ada, 'Change limit daily').click();
     await submitDialog(ada, 'Propose', { Maximum: '700', Why: 'stricter' });
@@ -248,11 +248,11 @@ await run({
     for (const [label, value] of Object.entries({
       Name: 'weekly',
       'For each': 'card',
-      Amount: 'price',
       Within: '7 days',
       Maximum: '1,500',
     }))
       await ada.getByRole('dialog').getByLabel(label).fill(value);
+    await ada.getByLabel('What counts').selectOption('price');
     await button(ada, 'Try it').click();
     await ada.getByText('It would have refused 2.').waitFor();
     assert.equal(stored(), '');
@@ -260,7 +260,7 @@ await run({
     assert.equal(stored(), '1500|active');
   },
 
-  'changing a limit keeps the options that the form lacks': async () => {
+  'changing a limit keeps its other options': async () => {
     const stored = () => sql("SELECT zone, anchor, refunds, warn_at FROM risk_alert.limits WHERE name = 'billed'");
 
     sql(`SELECT risk_alert.create_limit('tickets', 'billed', 'card', 'price', maximum => 9000, since => 'month',

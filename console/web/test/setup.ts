@@ -105,6 +105,7 @@ await run({
     await checkBothLooks(ada);
     await submitDialog(ada, 'Save');
     assert.equal(sql("SELECT amount FROM risk_alert.payment_fates('payouts', event_keys => '{1}')"), '10.37');
+    assert.equal(sql('SELECT l.amount = s.amount_sql FROM risk_alert.limits l, risk_alert.streams s'), 't');
     await panel(ada, 'Stream').getByText('Hundredths').waitFor();
     await goTo(ada, 'Payments');
     await ada.getByRole('row', { name: /10\.01 JPY/ }).waitFor();
@@ -126,16 +127,18 @@ await run({
   },
 
   'a gate is made from nothing, and takes cents': async () => {
-    sql('GRANT CREATE ON SCHEMA public TO ada; GRANT CREATE ON DATABASE postgres TO ada');
     await ada.goto('/setup');
     await button(ada, 'Create a gate').click();
     await choice('Amounts are sent in').selectOption('minor');
     await checkBothLooks(ada);
+    await button(ada, 'Create').click();
+    sql(await ada.getByText(/^GRANT CREATE ON SCHEMA/).innerText());
     await submitDialog(ada, 'Create');
     await button(ada, 'Add a limit').click();
     await ada.getByLabel('Name').fill('single');
     await choice('Period').selectOption('payment');
     await ada.getByRole('textbox', { name: /^Maximum/ }).fill('100');
+    await choice('Payments').selectOption('Only in EUR');
     await button(ada, 'Try it').click();
     await submitDialog(ada, 'Save');
 
@@ -146,5 +149,7 @@ await run({
 
     sql("SELECT risk_alert.alter_screen('checkout', timeout => '1 minute')");
     assert.deepEqual([reserve(10000), reserve(10001)], ['approve', 'deny']);
+    assert.equal(sql('SELECT count(*) FROM checkout', 'ann'), '2');
+    await ada.getByText('At most 100.00 EUR for each').waitFor();
   },
 });

@@ -99,6 +99,9 @@ BEGIN
         RAISE invalid_parameter_value USING MESSAGE = 'expires must be between 1 second and 1 year', DETAIL = format('It is "%s".', expires);
     ELSIF schema_name IS NULL THEN
         RAISE invalid_schema_name USING MESSAGE = 'no schema has been selected to create in', HINT = 'SET search_path = public';
+    ELSIF NOT has_schema_privilege(schema_name, 'CREATE') THEN
+        RAISE insufficient_privilege USING MESSAGE = format('permission denied for schema %I', schema_name),
+            DETAIL = 'A gate has a table of its own.', HINT = format('GRANT CREATE ON SCHEMA %I TO %I', schema_name, current_user);
     END IF;
     fullname := format('%I.%I', schema_name, gate);
     citext := risk_alert_internal._citext();
@@ -125,6 +128,7 @@ BEGIN
     END LOOP;
     EXECUTE format('CREATE INDEX ON %1$s (created_at); CREATE INDEX ON %1$s (expires_at) WHERE state = ''reserved''', fullname);
     EXECUTE format('COMMENT ON TABLE %s IS %L', fullname, 'made by risk_alert: the payments of a gate');
+    EXECUTE format('GRANT SELECT ON %s TO risk_alert_analyst, risk_alert_admin', fullname);
     PERFORM risk_alert.import_rules(gate, risk_alert_internal._gate_document() || jsonb_strip_nulls(jsonb_build_object(
         'table', fullname, 'parties', parties, 'paid', $c$state = 'spent'$c$, 'void', $c$state IN ('cancelled', 'expired')$c$,
         'entity', (SELECT p.key FROM jsonb_each_text(CASE jsonb_typeof(parties) WHEN 'object' THEN parties END) p

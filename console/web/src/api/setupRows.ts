@@ -17,6 +17,8 @@ export interface StreamRules {
   rules: string;
   /** The column that is taken for the currency, also if the document does not name it */
   currency: string | null;
+  /** The amount in its stored form, which a limit's form takes */
+  amount_sql: string | null;
   deadlines: Options | null;
 }
 

@@ -31,7 +31,8 @@ const CODES = Intl.supportedValuesOf('currency');
 const CURRENCY = new RegExp(`[A-Z]{0,2}\\p{Sc}|(?<![A-Z])(${CODES.join('|')})(?![A-Z])`, 'iu');
 
 /** Is it meant as a number, rather than as an expression? */
-export const looksLikeNumber = (text: string) => /^-?[\d\s.,'’]*\d[\s.,%-]*$/.test(text.replace(CURRENCY, '').trim());
+export const looksLikeNumber = (text: string) =>
+  /^-?[\d\s.,'’]*\d[\s.,%-]*[a-z]*$/i.test(text.replace(CURRENCY, '').trim());
 
 function namesCurrency(sign: string, currency: string): boolean {
   const format = new Intl.NumberFormat('en', { style: 'currency', currency, currencyDisplay: 'narrowSymbol' });

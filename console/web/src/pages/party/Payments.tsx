@@ -29,7 +29,9 @@ function OtherSide({ payment: { stream: name, event }, party }: { payment: Party
     stream &&
     column && (
       <>
-        <span className="muted">{column}</span> <Value stream={stream} name={column} value={event?.[column]} />
+        <small className="muted">{column}</small>
+        <br />
+        <Value stream={stream} name={column} value={event?.[column]} />
       </>
     )
   );

@@ -12,6 +12,7 @@ import { Table } from '../../ui/Table';
 import { Status } from '../../ui/values';
 import { amountSql, useObjects } from '../setup/document';
 import { ChangeOrDrop, EditButton } from '../setup/Edit';
+import { filteredCurrency } from '../setup/options';
 
 /** Returns a formatter for the figures of a limit, which can be money, a number of payments, or the sum of something else. */
 export function useLimitFormat(of: string, name: string): (value: string | null, currency?: string | null) => string {
@@ -21,23 +22,27 @@ export function useLimitFormat(of: string, name: string): (value: string | null,
   const isMoney = !!amount && [stream?.amount_sql, amountSql(objects[0]?.options ?? {})].includes(amount);
 
   return (value, currency) =>
-    isMoney ? moneyText(value, currency ?? stream?.currency_code) : `${rounded(value)}${amount ? ` in ${amount}` : ''}`;
+    isMoney
+      ? moneyText(value, currency ?? stream?.currency_code)
+      : `${rounded(value)}${amount ? ` in ${amount.replace(/^.*major_units\(\(?([^,)]+).*/, '$1, in whole units')}` : ''}`;
 }
 
 function Description({ stream, name, options }: { stream: string; name: string; options: Options }) {
   const { maximum = '', amount, entity, within, since, zone, anchor, filter, refunds, warn_at } = options;
   const format = useLimitFormat(stream, name);
+  const currency = filteredCurrency(filter);
   const period = { payment: 'in one payment', ever: 'in all' }[since ?? ''];
 
   return (
     <p>
-      At most {/^[\d.]+$/.test(maximum) ? format(maximum) : <Code text={maximum} />}
+      At most {/^[\d.]+$/.test(maximum) ? format(maximum, currency) : <Code text={maximum} />}
       {!amount && ' payments'}
       {entity && ` for each ${entity.split(', ').map(partText).join(' and ')}`}{' '}
       {period ?? (!since ? `within ${within}` : within ? `since ${since}` : `per ${since}`)}
       {zone && ` in ${zone}`}
       {anchor && `, counted from ${anchor}`}
-      {filter && <> if {<Code text={filter} />}</>}.{refunds === 'true' && ' Refunds make room.'}
+      {filter && !(currency && amount) && <> if {<Code text={filter} />}</>}.
+      {refunds === 'true' && ' Refunds make room.'}
       {warn_at && ` An alert warns at ${warn_at}%.`}
     </p>
   );

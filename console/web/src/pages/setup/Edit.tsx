@@ -102,7 +102,8 @@ function EditDialog({ stream, kind, name: savedName = '', saved, proposed = {} }
       />
       {kind === 'stream' && (set.amount ?? set.unit) !== undefined && Number(stream.rules) > 0 && (
         <Callout tone="warning">
-          Limits, rules and earlier alerts keep the unit in which they were made. Check their amounts afterwards.
+          Limits on the money will use the new amount. Rules, features and earlier alerts keep the old one, so check
+          them.
         </Callout>
       )}
       {(kind === 'stream' || kind === 'lifecycle') && stream.readable && (

@@ -16,7 +16,7 @@ import { Table } from '../../ui/Table';
 import { toastError } from '../../ui/toast';
 import { Status } from '../../ui/values';
 import { ChangeDialog } from './ChangeDialog';
-import { readObjects } from './document';
+import { type Change, readObjects } from './document';
 
 interface Props {
   stream: Stream;
@@ -26,39 +26,79 @@ interface Props {
 
 const isChanged = (row: TunedRule) => row.old_condition !== row.new_condition || row.old_status !== row.new_status;
 
-/** The dialog expects each rule as it was fitted, so it overwrites no change that a colleague has made since. */
-async function openApplyDialog({ stream: { stream }, next }: Props, changed: TunedRule[]) {
-  const objects = await readObjects(stream);
-  const { rows: rules } = await call('rules', { stream });
-  const activated = changed.filter((row) => row.new_status === 'active').length;
+interface ApplyProps extends Props {
+  /** Each with its change, and whether it is chosen at first */
+  rows: (TunedRule & { change: Change; isProposed: boolean })[];
+}
 
-  openDialog(
+function Apply({ stream, next, rows }: ApplyProps) {
+  const [chosen, setChosen] = useState(rows.filter(({ isProposed }) => isProposed));
+
+  return (
     <ChangeDialog
-      stream={stream}
+      stream={stream.stream}
       title="Apply the fitted rules"
       submit="Apply"
-      changes={changed.map((row) => ({
-        kind: 'rule',
-        name: row.rule ?? '',
-        expect: {
-          ...objects.find(({ kind, name }) => kind === 'rule' && name === row.rule)?.options,
-          // The document spells a condition as it was typed, and the fitted one is in its stored form.
-          ...(rules.some(({ rule, condition }) => rule === row.rule && condition === row.old_condition)
-            ? {}
-            : { condition: row.old_condition ?? '' }),
-          status: row.old_status ?? '',
-        },
-        set: { condition: row.new_condition ?? '', status: row.new_status ?? '' },
-      }))}
-      done={`Changed ${plural(changed.length, 'rule')}.`}
+      changes={chosen.map(({ change }) => change)}
+      problem={chosen.length === 0 ? 'Choose a rule first.' : undefined}
+      done={`Changed ${plural(chosen.length, 'rule')}.`}
       next={next}
     >
       <p>
-        {plural(activated, 'rule')} will raise alerts with the new thresholds.
-        {activated < changed.length && ` ${plural(changed.length - activated, 'active rule')} will go to the shadow.`}
+        An active rule raises alerts{stream.screen && ', and can hold a payment for a verdict'}. Active rules that you
+        wrote yourself change only if you tick them.
       </p>
-    </ChangeDialog>,
+      <div className="rule-choices">
+        {rows.map((row) => (
+          <label key={row.rule} className="row">
+            <input
+              type="checkbox"
+              checked={chosen.includes(row)}
+              onChange={({ target }) => setChosen(target.checked ? [...chosen, row] : chosen.filter((r) => r !== row))}
+            />
+            <span className="rule grow">
+              <span>
+                <strong>{row.rule}</strong> <Status is={row.new_status ?? ''} />
+              </span>
+              <Condition stream={stream.stream} text={row.new_condition ?? ''} />
+              {row.new_condition !== row.old_condition && (
+                <span className="muted">
+                  instead of <Condition stream={stream.stream} text={row.old_condition ?? ''} />
+                </span>
+              )}
+            </span>
+          </label>
+        ))}
+      </div>
+    </ChangeDialog>
   );
+}
+
+/** The dialog expects each rule as it was fitted, so it overwrites no change that a colleague has made since. */
+async function openApplyDialog(props: Props, changed: TunedRule[]) {
+  const { stream } = props.stream;
+  const objects = await readObjects(stream);
+  const { rows: rules } = await call('rules', { stream });
+  const { rows: shipped } = await call('pack_rules', {});
+  const rows = changed.map((row) => ({
+    ...row,
+    isProposed: row.old_status !== 'active' || shipped.some(({ rule }) => rule === row.rule),
+    change: {
+      kind: 'rule',
+      name: row.rule ?? '',
+      expect: {
+        ...objects.find(({ kind, name }) => kind === 'rule' && name === row.rule)?.options,
+        // The document spells a condition as it was typed, and the fitted one is in its stored form.
+        ...(rules.some(({ rule, condition }) => rule === row.rule && condition === row.old_condition)
+          ? {}
+          : { condition: row.old_condition ?? '' }),
+        status: row.old_status ?? '',
+      },
+      set: { condition: row.new_condition ?? '', status: row.new_status ?? '' },
+    } satisfies Change,
+  }));
+
+  openDialog(<Apply {...props} rows={rows} />);
 }
 
 function Result({ rows, ...props }: Props & { rows: TunedRule[] }) {
@@ -99,7 +139,9 @@ function Result({ rows, ...props }: Props & { rows: TunedRule[] }) {
                   <Status is={row.new_status ?? ''} />
                   <span className="muted">{row.note}</span>
                 </span>
-                <Condition stream={props.stream.stream} text={row.new_condition ?? ''} />
+                {!row.note?.startsWith('left alone') && (
+                  <Condition stream={props.stream.stream} text={row.new_condition ?? ''} />
+                )}
               </div>
             ),
           },

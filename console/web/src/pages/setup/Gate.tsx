@@ -29,7 +29,7 @@ export function GateDialog() {
         amount: amountSql({ amount: 'amount', unit: field('unit') ?? '', currency: 'currency' }),
       },
       RULE_ROUTES,
-      (row) => `Your application can now call the gate ${row?.stream}.`,
+      (row) => `Your application can now call reserve(), spend() and cancel() for ${row?.stream}.`,
     );
 
     navigate(url('/setup', { stream: made?.stream }));

@@ -219,5 +219,14 @@ export async function editedDocument(stream: string, changes: Change[]): Promise
     checkUnchanged(change, objects);
     checkOutputs(change, objects);
   }
-  return JSON.stringify(changes.reduce(withChange, parse(row?.rules ?? '{}')));
+
+  const before = parse(row?.rules ?? '{}');
+  const after = changes.reduce(withChange, before);
+
+  // A maximum was typed in whole units, so a limit on the money follows a corrected column or unit.
+  if (before.amount && after.amount && after.amount !== before.amount && after.limits)
+    after.limits = listOf(after, 'limit').map((limit) =>
+      [before.amount, row?.amount_sql].includes(limit.amount) ? { ...limit, amount: after.amount } : limit,
+    );
+  return JSON.stringify(after);
 }

@@ -87,6 +87,12 @@ const CONDITIONS: OptionField[] = [
   { key: 'void', label: 'Void', hint: 'Limits stop counting these rows', type: 'sql' },
   { key: 'draft', label: 'Draft', hint: 'These rows are not judged yet', type: 'sql' },
 ];
+const currencyFilter = (column: TableColumn | undefined, code: string) =>
+  `${column?.category === 'S' ? `upper(${column.name})` : column?.name} = '${code}'`;
+
+/** Returns the code in such a filter. */
+export const filteredCurrency = (filter = '') => /^(?:upper\()?[\w"]+\)? = '([A-Z]{3})'$/.exec(filter)?.[1];
+
 const PERIODS = ['hour', 'day', 'week', 'month', 'quarter', 'year'];
 const isCalendar = ({ since = '' }: Options) => PERIODS.includes(since);
 const LABEL = {
@@ -292,6 +298,25 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       hint: 'A number, with money in whole units; or an expression such as holder.daily_limit',
       type: 'maximum',
       required: true,
+    },
+    {
+      key: 'filter',
+      label: 'Payments',
+      hint: 'With several currencies, add a limit for each, or one maximum serves all',
+      none: 'All',
+      among: ({ stream, columns }) =>
+        stream?.has_currencies && stream.currency
+          ? Intl.supportedValuesOf('currency').map(
+              (code) =>
+                [
+                  currencyFilter(
+                    columns.find(({ name }) => unquoted(name) === stream.currency),
+                    code,
+                  ),
+                  `Only in ${code}`,
+                ] as const,
+            )
+          : [],
     },
     {
       key: 'refunds',

@@ -6,7 +6,8 @@ import { proposeMeanings, toConditions } from './States';
 
 const PARTY =
   /customer|client|user|account|wallet|card|payer|payee|sender|receiver|recipient|beneficiary|party|merchant|seller|iban|mail|device/i;
-const NO_PARTY = /type|kind|brand|network|country|status|name|fee|amount|_at$|expir|present|storage/i;
+const NO_PARTY =
+  /type|kind|brand|network|country|status|name|fee|amount|_at$|expir|present|storage|secret|token|password|key/i;
 
 export function propose(columns: ProfiledColumn[]): Options {
   const known = new Set(Intl.supportedValuesOf('currency'));
@@ -20,7 +21,7 @@ export function propose(columns: ProfiledColumn[]): Options {
   const isCode = (c: ProfiledColumn) => c.values.length > 0 && c.values.every((v) => known.has(v.trim().toUpperCase()));
   const currency = of('SE').find(isCode) ?? best(of('SEN'), /currency|^ccy/i);
   const status = best(of('SEB'), /^(status|state)$/i, /status|state$/i, /^(is_?)?(paid|success|captured)/i);
-  const parties = columns.filter((c) => 'SNU'.includes(c.category) && PARTY.test(c.name) && !NO_PARTY.test(c.name));
+  const parties = of('SNU').filter((c) => PARTY.test(c.name) && !NO_PARTY.test(c.name));
   const conditions = status && toConditions(status.name, proposeMeanings(status.values));
   const isWhole = (c: ProfiledColumn) =>
     /int/.test(c.type) || (c.type === 'numeric' && c.values.length > 0 && !c.values.join().includes('.'));

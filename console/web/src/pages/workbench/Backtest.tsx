@@ -198,7 +198,11 @@ export function Examples({
             columns={[
               { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
               { title: 'Time', cell: (event) => <EventTime at={event.event_time} stream={stream} /> },
-              { title: 'Amount', kind: 'number', cell: (event) => <Money of={{ ...event, stream: stream.stream }} /> },
+              !stream.has_currencies && {
+                title: 'Amount',
+                kind: 'number',
+                cell: (event) => <Money of={{ ...event, stream: stream.stream }} />,
+              },
               frauds !== null && {
                 title: 'Label',
                 cell: ({ fraud }) =>

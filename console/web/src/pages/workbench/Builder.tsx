@@ -139,7 +139,12 @@ export function Builder({ stream, words, condition, onChange, onUnadded }: Props
           Add
         </Button>
       </div>
-      {isAmount && <small>Give the amount in whole units, such as 19.99.</small>}
+      {isAmount && (
+        <small>
+          Give the amount in whole units, such as 19.99.
+          {stream.has_currencies && ' To mean one currency, add a comparison of that too.'}
+        </small>
+      )}
       {chosen?.about && <small>{meaningOf(chosen)}</small>}
     </form>
   );

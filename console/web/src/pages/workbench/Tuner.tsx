@@ -140,7 +140,10 @@ export function Tuner({ stream, params, condition, original, outdated, waiting, 
             className="mono"
             value={at}
             onChange={(other) => setIndex(Number(other))}
-            options={found.map(({ label }, other) => [`${other}`, label])}
+            options={found.map(({ label }, other) => [
+              `${other}`,
+              label.replace(/(\)::numeric)?, [^()]*\)(?= [<>])/, ''),
+            ])}
           />
         </>
       }
