@@ -162,16 +162,31 @@ await run({
          INSERT INTO payouts VALUES (1, 5, 'new'), (2, 5, 'sent'), (3, 5, 'settled'), (4, 5, 'didn''t go');
          GRANT SELECT, TRIGGER ON payouts TO ada`);
     await ada.goto('/setup?table=public.payouts');
+    await choice('Unit').selectOption('');
     await choice('Currency').selectOption('EUR');
     await ada.getByLabel("“didn't go” means").selectOption('void');
+    await ada.getByLabel('“settled” means').selectOption('forced');
     await checkBothLooks(ada);
     await button(ada, 'Watch this table').click();
     await button(ada, 'Add a limit').waitFor();
     sql(`SELECT risk_alert.alter_screen('payouts', decision_column => 'verdict', timeout => '1 minute');
          SELECT risk_alert.create_rule('payouts', 'large', 'amount > 100', decision => 'review')`);
     sql("INSERT INTO payouts VALUES (5, 500, 'new')");
-    assert.throws(() => sql("UPDATE payouts SET status = 'settled' WHERE id = 5"), /waits for a verdict/);
+    assert.throws(() => sql("UPDATE payouts SET status = 'sent' WHERE id = 5"), /waits for a verdict/);
+    sql("INSERT INTO payouts VALUES (6, 500, 'settled')");
     sql("UPDATE payouts SET status = 'didn''t go' WHERE id = 5");
     assert.equal(sql("SELECT state FROM risk_alert.reviews WHERE stream = 'payouts'"), 'voided');
+  },
+
+  'a corrected unit converts the rules that were meant in whole units': async () => {
+    await ada.goto('/rules?stream=payouts&tab=settings');
+    await button(ada, 'Change the stream').click();
+    await choice('Unit').selectOption('minor');
+    await choice('What do the amounts in large mean').selectOption('converts');
+    await submitDialog(ada, 'Save');
+    assert.equal(
+      sql("INSERT INTO payouts VALUES (7, 10000, 'new'), (8, 10001, 'new') RETURNING verdict"),
+      'approve\nreview',
+    );
   },
 });

@@ -96,16 +96,21 @@ await run({
   },
 
   'Settings shows the same answers, and changes them': async () => {
+    sql(`SELECT risk_alert.create_rule('payouts', 'large', amount_sql || ' > 500 AND customer_id = 80', decision => 'deny')
+         FROM risk_alert.streams`);
     await ada.goto('/rules?stream=payouts&tab=settings');
     await panel(ada, 'Life cycle').getByText('state is succeeded').waitFor();
     await panel(ada, 'Stream').getByText('Minor units').waitFor();
     await button(ada, 'Change the stream').click();
     await choice('Unit').selectOption('hundredths');
     await ada.getByRole('dialog').getByText('52.55 JPY').waitFor();
+    await choice('What do the amounts in daily, large mean').selectOption('converts');
     await checkBothLooks(ada);
     await submitDialog(ada, 'Save');
     assert.equal(sql("SELECT amount FROM risk_alert.payment_fates('payouts', event_keys => '{1}')"), '10.37');
     assert.equal(sql('SELECT l.amount = s.amount_sql FROM risk_alert.limits l, risk_alert.streams s'), 't');
+    pay(80, 50000, 'jpy');
+    assert.throws(() => pay(80, 50001, 'usd'), /large/);
     await panel(ada, 'Stream').getByText('Hundredths').waitFor();
     await goTo(ada, 'Payments');
     await ada.getByRole('row', { name: /10\.01 JPY/ }).waitFor();

@@ -33,7 +33,7 @@ export function integerNames(words: Word[]): Set<string> {
   return new Set(values.map((word) => word.name).filter((name) => !others.has(name)));
 }
 
-/** Pages have money in whole units, so they show the conversion as its column. */
+/** A conversion from minor units, which is shown without its schema, cast and currency */
 const MAJOR_UNITS = /risk_alert\.major_units\(\(?("[^"]+"|\w+)(?:\)::numeric)?, \(?[^()]*(?:\)::text)?\)/g;
 
 /** Returns a function that makes the stored conditions of a stream readable. */
@@ -45,7 +45,7 @@ export function useReadable(stream: string): (condition: string) => string {
 
     // readable() keeps the casts in a list of numbers, since its result must mean the same.  This one is only shown.
     return (condition) =>
-      readable(condition.replace(MAJOR_UNITS, '$1'), integers).replace(
+      readable(condition.replace(MAJOR_UNITS, 'major_units($1)'), integers).replace(
         /= ANY \(ARRAY\[((?:\([\d.]+\)::[a-z ]+(?:, )?)+)\]\)/g,
         (_, list: string) => `IN (${list.replace(/[()]|::[a-z ]+/g, '')})`,
       );

@@ -15,6 +15,7 @@ export function Callout({ tone, children }: { tone: 'error' | 'warning' | 'info'
 
 /** Some hints suggest a function for which the console has buttons or a page. */
 const HINTS = [
+  ['correct the file to match this', 'Change “For each” or “What counts”, or limit only some “Payments”.'],
   ['risk_alert.deny_event(', 'Decide it at the top of the queue.'],
   ['risk_alert.unblock_party(', 'Deny it, or unblock the party on its page.'],
   ['approve_action()', 'A colleague finds it under Rules, Approvals.'],

@@ -6,12 +6,11 @@ import { refresh, RULE_ROUTES } from '../../api/queries';
 import type { Stream } from '../../api/rows';
 import type { Options, TableColumn } from '../../api/setupRows';
 import { cannotConfigure, cannotPropose, useViewer } from '../../api/viewer';
-import { Button, Field } from '../../ui/controls';
+import { Button, Field, Select } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
-import { Callout } from '../../ui/messages';
 import { toast, toastError } from '../../ui/toast';
 import { ChangeDialog } from './ChangeDialog';
-import { quoted, readObjects, unquoted, useObjects } from './document';
+import { amountSql, quoted, readersOfAmount, readObjects, unquoted, useObjects } from './document';
 import { MissingIndexes } from './notices';
 import { OptionFields } from './OptionFields';
 import { changedOptions, FIELDS, isInterval } from './options';
@@ -68,6 +67,9 @@ function EditDialog({ stream, kind, name: savedName = '', saved, proposed = {} }
   const set = changedOptions(FIELDS[kind], saved ?? {}, edits);
   const values = { ...saved, ...edits };
   const { objects } = useObjects(stream.stream);
+  const [meaning, setMeaning] = useState('');
+  const changesAmount = kind === 'stream' && values.amount && amountSql(values) !== amountSql(saved ?? {});
+  const readers = changesAmount && stream.amount_sql ? readersOfAmount(objects, stream.amount_sql) : [];
   const others = objects.flatMap((o) =>
     o.kind === 'stream' || o.kind === 'lifecycle' ? Object.entries(o.options) : [],
   );
@@ -77,7 +79,15 @@ function EditDialog({ stream, kind, name: savedName = '', saved, proposed = {} }
       stream={stream.stream}
       title={saved ? `Change ${describe(kind, name)}` : `Add a ${noun(kind)}`}
       submit="Save"
-      changes={[{ kind, name: saved ? name : name.trim(), expect: saved, set }]}
+      changes={[
+        {
+          kind,
+          name: saved ? name : name.trim(),
+          expect: saved,
+          set,
+          converts: readers.length > 0 && meaning === 'converts',
+        },
+      ]}
       problem={findProblem(kind, saved, set)}
       done={`Saved ${describe(kind, name)}.`}
     >
@@ -100,11 +110,22 @@ function EditDialog({ stream, kind, name: savedName = '', saved, proposed = {} }
         values={values}
         onChange={(key, value) => setEdits({ ...edits, [key]: value })}
       />
-      {kind === 'stream' && (set.amount ?? set.unit) !== undefined && Number(stream.rules) > 0 && (
-        <Callout tone="warning">
-          Limits on the money will use the new amount. Rules, features and earlier alerts keep the old one, so check
-          them.
-        </Callout>
+      {readers.length > 0 && (
+        <Field
+          label={`What do the amounts in ${readers.slice(0, 5).join(', ')}${readers.length > 5 ? ' and others' : ''} mean?`}
+          hint="Earlier alerts keep their amounts"
+        >
+          <Select
+            required
+            value={meaning}
+            options={[
+              ['', 'Choose…'],
+              ['converts', 'Whole units, such as 500 for 500.00: they get the new amount'],
+              ['stays', 'What they mean today: they stay as they are'],
+            ]}
+            onChange={setMeaning}
+          />
+        </Field>
       )}
       {(kind === 'stream' || kind === 'lifecycle') && stream.readable && (
         <Preview

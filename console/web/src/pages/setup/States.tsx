@@ -6,10 +6,12 @@ import type { Options } from '../../api/setupRows';
 import { Field, Select } from '../../ui/controls';
 import { Failure } from '../../ui/messages';
 
-const CONDITIONS = ['paid', 'void', 'draft'];
+/** A forced value is also paid, so that condition is read last. */
+const CONDITIONS = ['paid', 'void', 'draft', 'forced'];
 const MEANINGS = [
   ['', 'Open: not paid yet'],
   ['paid', 'Paid: the money leaves'],
+  ['forced', 'Paid already: never refuse it'],
   ['void', 'Void: it never will'],
   ['draft', 'Draft: nothing is promised'],
 ] as const;
@@ -41,7 +43,9 @@ const literal = (value: string) => `'${value.replaceAll("'", "''")}'`;
 export function toConditions(column: string, meanings: Map<string, string>): Options {
   return Object.fromEntries(
     CONDITIONS.map((key) => {
-      const values = [...meanings].flatMap(([value, meaning]) => (meaning === key ? literal(value) : []));
+      const values = [...meanings].flatMap(([value, meaning]) =>
+        meaning === key || (meaning === 'forced' && key === 'paid') ? literal(value) : [],
+      );
 
       return [key, values.length > 0 ? `${column} IN (${values.join(', ')})` : ''];
     }),
@@ -73,7 +77,10 @@ export function States({ table, conditions, onChange }: Props) {
 
   return (
     <>
-      <Field label="Status column" hint="Without one, every stored row counts as paid, and no payment can be held">
+      <Field
+        label="Status column"
+        hint="The last state before your application calls its provider is “Paid”, and the provider’s answer “Paid already”. Without a column, every row is paid"
+      >
         <Select
           value={column}
           options={[['', 'None'], ...columns.map(({ name }) => name)]}

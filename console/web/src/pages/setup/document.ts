@@ -12,6 +12,8 @@ export interface Change {
   expect: Options | null;
   set?: Options;
   drop?: true;
+  /** Do limits, features and rules get the stream's new amount in place of the old one? */
+  converts?: boolean;
 }
 
 type Json = Record<string, unknown>;
@@ -210,6 +212,38 @@ function withChange(document: Json, { kind, name, expect, set = {}, drop }: Chan
   };
 }
 
+/** The attributes in which limits, features and rules read the amount */
+const READ_MONEY = ['amount', 'aggregate', 'filter', 'condition'];
+
+/** Replaces the stream's amount, which has these `spellings`, in an expression. */
+function withAmount(text: string, spellings: string[], amount: string): string {
+  const [stored = ''] = spellings;
+  const inner = amount.includes('* 0.01') ? `(${amount})` : amount;
+
+  if (spellings.includes(text)) return amount;
+  if (!/^("[^"]+"|\w+)$/.test(stored))
+    return text.replaceAll(spellings.find((old) => text.includes(old)) ?? stored, () => inner);
+
+  // The amount was a bare column.  An expression that converts it already is left alone.
+  if (/major_units|\* 0\.01/.test(text)) return text;
+  return tokenize(text)
+    .map((token, at, all) =>
+      token.kind === 'name' && token.text === stored && all[at - 1]?.text !== '.' ? inner : token.text,
+    )
+    .join('');
+}
+
+/** Returns the names of the limits, features and rules that read the stream's amount. */
+export function readersOfAmount(objects: Configured[], stored: string): string[] {
+  const spellings = [stored, amountSql(objects[0]?.options ?? {}) ?? stored];
+
+  return objects.flatMap(({ name, options }) =>
+    name && READ_MONEY.some((key) => options[key] && withAmount(options[key], spellings, '') !== options[key])
+      ? name
+      : [],
+  );
+}
+
 /** Returns the stream's present document with the changes.  Its "based_on" protects those that others make from now on. */
 export async function editedDocument(stream: string, changes: Change[]): Promise<string> {
   const [row] = (await call('stream_rules', { stream })).rows;
@@ -222,11 +256,16 @@ export async function editedDocument(stream: string, changes: Change[]): Promise
 
   const before = parse(row?.rules ?? '{}');
   const after = changes.reduce(withChange, before);
+  const spellings = [row?.amount_sql ?? '', String(before.amount)];
 
-  // A maximum was typed in whole units, so a limit on the money follows a corrected column or unit.
-  if (before.amount && after.amount && after.amount !== before.amount && after.limits)
-    after.limits = listOf(after, 'limit').map((limit) =>
-      [before.amount, row?.amount_sql].includes(limit.amount) ? { ...limit, amount: after.amount } : limit,
-    );
+  for (const kind of changes.some(({ converts }) => converts) ? (['limit', 'feature', 'rule'] as const) : [])
+    after[MEMBERS[kind]] = listOf(after, kind).map((object) => ({
+      ...object,
+      ...Object.fromEntries(
+        READ_MONEY.flatMap((key) =>
+          typeof object[key] === 'string' ? [[key, withAmount(object[key], spellings, String(after.amount))]] : [],
+        ),
+      ),
+    }));
   return JSON.stringify(after);
 }

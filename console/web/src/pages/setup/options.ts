@@ -4,7 +4,7 @@ import type { Stream } from '../../api/rows';
 import type { Kind, Options, TableColumn } from '../../api/setupRows';
 import { capitalise, SEVERITIES } from '../../lib/format';
 import type { Option } from '../../ui/controls';
-import { unquoted } from './document';
+import { quoted, unquoted } from './document';
 
 export interface Known {
   stream?: Stream;
@@ -304,8 +304,11 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       label: 'Payments',
       hint: 'With several currencies, add a limit for each, or one maximum serves all',
       none: 'All',
-      among: ({ stream, columns }) =>
-        stream?.has_currencies && stream.currency
+      among: ({ stream, columns }) => [
+        ...(stream?.entity ?? []).map(
+          (name) => [`${quoted(name)} IS NOT NULL`, `Only those that have a ${name}`] as const,
+        ),
+        ...(stream?.has_currencies && stream.currency
           ? Intl.supportedValuesOf('currency').map(
               (code) =>
                 [
@@ -316,7 +319,8 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
                   `Only in ${code}`,
                 ] as const,
             )
-          : [],
+          : []),
+      ],
     },
     {
       key: 'refunds',

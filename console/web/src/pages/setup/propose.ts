@@ -5,7 +5,7 @@ import { unquoted } from './document';
 import { proposeMeanings, toConditions } from './States';
 
 const PARTY =
-  /customer|client|user|account|wallet|card|payer|payee|sender|receiver|recipient|beneficiary|party|merchant|seller|iban|mail|device/i;
+  /customer|client|user|account|wallet|card|payer|payee|sender|receiver|recipient|beneficiary|party|merchant|seller|iban|mail|device|invoice|payable|order/i;
 const NO_PARTY =
   /type|kind|brand|network|country|status|name|fee|amount|_at$|expir|present|storage|secret|token|password|key/i;
 

@@ -142,7 +142,7 @@ export function Tuner({ stream, params, condition, original, outdated, waiting, 
             onChange={(other) => setIndex(Number(other))}
             options={found.map(({ label }, other) => [
               `${other}`,
-              label.replace(/(\)::numeric)?, [^()]*\)(?= [<>])/, ''),
+              label.replace(/(\)::numeric)?, [^()]*\)(?= [<>])/, ' in whole units'),
             ])}
           />
         </>
