@@ -3,11 +3,16 @@
  *	  The application of bench/bank: it makes payments, and prints how each one went.
  *
  * Usage: bank_client CONNINFO CARDS FIRST_ID load RATE
+ *		  bank_client CONNINFO CARDS FIRST_ID steady RATE SUSPECT
  *		  bank_client CONNINFO CARDS FIRST_ID insert|settle FIRST_CARD COUNT MERCHANT
  *
  * "load" runs until SIGTERM, with eight clients that make RATE payments a second together.  The
  * first of them reconnects every second, and all of them do after a restart.  A payment follows
  * three logins, and gets its outcome from an UPDATE in a later transaction.
+ *
+ * "steady" is the same with a known share of alerts.  No client reconnects, and no card is stolen.
+ * The cards pay in turn, but SUSPECT in 100 payments have a wrong security code.  Those come from
+ * one card in 20, so some of them join an open alert, or exceed the card's limit.
  *
  * "insert" makes one ordinary payment for each of COUNT cards, one after the other, at MERCHANT or
  * else (0) at any.  "settle" also sets each outcome.
@@ -42,7 +47,7 @@ static const char *const statements[STATEMENTS] = {
 	[PAY] = "INSERT INTO payments (id, card, merchant, amount, ip, lat, lon, currency, customer,"
 	" device, bin, card_country, ip_country, prepaid, cvc_failed)"
 	" VALUES ($1, $2::bigint, $3, $4, inet '1.0.0.0' + $5::bigint, $6, $7, $2 % 10, 5 * $2,"
-	" 'device-' || $2, 400000 + $2 % 200, 'DE', 'DE', $2 % 20 = 0, false)",
+	" 'device-' || $2, 400000 + $2 % 200, 'DE', 'DE', $2 % 20 = 0, $8)",
 	[SETTLE] = "UPDATE payments SET declined = $2 WHERE id = $1",
 	[LOG_IN] = "INSERT INTO logins (customer, ok) VALUES ($1, $2), ($1, $3), ($1, $4)",
 	[REFUND] = "INSERT INTO refunds (merchant, amount) VALUES ($1, $2)",
@@ -58,12 +63,14 @@ typedef struct Client
 	PGconn	   *conn;
 	clockid_t	cpu_clock;		/* of the server process */
 	bool		prepared[STATEMENTS];
+	long		turn;			/* how many ordinary cards have paid, under "steady" */
 } Client;
 
 static const char *conninfos[CLIENTS];
 static int	nodes;
 static long cards;
 static double rate;
+static double suspect = -1;		/* the share of wrong security codes; negative unless "steady" */
 static atomic_long next_id;
 static atomic_bool stopping;
 
@@ -201,10 +208,11 @@ pay(Client *client, long card, int merchant, double amount, bool settle)
 	long		ip = uniform(client) < 0.3 ? (long) (uniform(client) * 1280 * (double) cards)
 		: card * 1279;
 	bool		declined = uniform(client) < 0.04;
+	bool		wrong_code = suspect >= 0 && card < cards / 20;
 	double		cpu = seconds(client->cpu_clock);
 	double		sent = seconds(CLOCK_REALTIME);
-	const char *result = run(client, PAY, "%ld %ld %d %.2f %ld %f %f", id, card, merchant, amount,
-							 ip, 48 + uniform(client), 8 + uniform(client));
+	const char *result = run(client, PAY, "%ld %ld %d %.2f %ld %f %f %d", id, card, merchant,
+							 amount, ip, 48 + uniform(client), 8 + uniform(client), wrong_code);
 	double		answered = seconds(CLOCK_REALTIME);
 
 	cpu = seconds(client->cpu_clock) - cpu;
@@ -239,7 +247,23 @@ visit(Client *client, long card)
 		(void) run(client, BLOCK, "%ld", 5 * card);
 }
 
-/* The thread of a client under "load".  It has every eighth card. */
+/* Return the card of a client's next visit */
+static long
+next_card(Client *client)
+{
+	long		suspects = cards / 20;
+	long		card;
+
+	if (suspect < 0)
+		card = (long) (uniform(client) * (double) cards);
+	else if (uniform(client) < suspect)
+		card = (long) (uniform(client) * (double) (suspects - CLIENTS));
+	else
+		card = suspects + CLIENTS + client->turn++ * CLIENTS % (cards - suspects - CLIENTS);
+	return card / CLIENTS * CLIENTS + client->number;
+}
+
+/* The thread of a client under "load" or "steady".  It has every eighth card. */
 static void *
 keep_paying(void *arg)
 {
@@ -250,11 +274,10 @@ keep_paying(void *arg)
 	reconnect(client);
 	while (!atomic_load(&stopping))
 	{
-		long		card = (long) (uniform(client) * (double) cards) / CLIENTS * CLIENTS +
-			client->number;
+		long		card = next_card(client);
 
 		/* one card in 100 is stolen: a tiny payment tests it, and large ones follow */
-		int			payments = uniform(client) < 0.01 ? 6 : 1;
+		int			payments = suspect < 0 && uniform(client) < 0.01 ? 6 : 1;
 
 		for (int i = 0; i < payments; i++)
 		{
@@ -262,7 +285,7 @@ keep_paying(void *arg)
 
 			/* a client that has fallen behind makes up for one second at most */
 			due = fmax(due, now - 1) - log(1 - uniform(client)) * CLIENTS / rate;
-			if (client->number == 0 && now > connected + 1)
+			if (suspect < 0 && client->number == 0 && now > connected + 1)
 			{
 				reconnect(client);
 				connected = now;
@@ -300,7 +323,8 @@ int
 main(int argc, char **argv)
 {
 	Client		clients[CLIENTS];
-	bool		load = argc == 6 && strcmp(argv[4], "load") == 0;
+	bool		steady = argc == 7 && strcmp(argv[4], "steady") == 0;
+	bool		load = steady || (argc == 6 && strcmp(argv[4], "load") == 0);
 	long		numbers[8] = {0};
 
 	if (!load && argc != 8)
@@ -321,6 +345,7 @@ main(int argc, char **argv)
 	if (load)
 	{
 		rate = (double) numbers[5];
+		suspect = steady ? (double) numbers[6] / 100 : -1;
 		make_load(clients);
 		return 0;
 	}

@@ -1,8 +1,9 @@
 -- bank_peer.sql: the peer of bench/bank, a PL/pgSQL trigger that decides as bank_rules.sql does.
 --
 -- It is tuned as an expert would: covering and partial indexes, one query for all windows of a card, and the rare
--- queries behind IF.  It keeps no features for its alerts and no record of refusals.  Its tables are copies that
--- risk_alert does not watch; of the logins, it has those of the last day.
+-- queries behind IF.  A payment joins its card's open alert of the same first rule.  It keeps no features or reasons
+-- for its alerts, and no record of refusals.  Its tables are copies that risk_alert does not watch; of the logins, it
+-- has those of the last day.
 
 SET maintenance_work_mem = '1GB';
 CREATE SCHEMA peer;
@@ -11,7 +12,10 @@ SET search_path = peer, public;
 CREATE TABLE peer.payments (LIKE public.payments INCLUDING DEFAULTS);
 CREATE TABLE peer.logins (LIKE public.logins INCLUDING DEFAULTS INCLUDING IDENTITY);
 CREATE TABLE peer.refunds (LIKE public.refunds INCLUDING DEFAULTS INCLUDING IDENTITY);
-CREATE TABLE peer.alerts (payment bigint, at timestamptz, card bigint, score int, rules text[]);
+CREATE TABLE peer.alerts (id bigserial PRIMARY KEY, card bigint, rule text, at timestamptz, score int, events int DEFAULT 1,
+                          is_open bool DEFAULT true);
+CREATE UNIQUE INDEX ON peer.alerts (card, rule) WHERE is_open;
+CREATE TABLE peer.alert_payments (alert bigint, payment bigint, rules text[], PRIMARY KEY (alert, payment));
 INSERT INTO payments TABLE public.payments;
 INSERT INTO logins (at, customer, ok) SELECT at, customer, ok FROM public.logins WHERE at > now() - interval '1 day';
 INSERT INTO refunds (at, merchant, amount) SELECT at, merchant, amount FROM public.refunds;
@@ -154,7 +158,11 @@ BEGIN
     NEW.score := s;
     NEW.decision := CASE WHEN s > 0 THEN 'review' ELSE 'approve' END;
     IF s > 0 THEN
-        INSERT INTO peer.alerts VALUES (NEW.id, t, NEW.card, s, fired);
+        WITH alert AS (
+            INSERT INTO peer.alerts AS x (card, rule, at, score) VALUES (NEW.card, fired[1], t, s)
+                ON CONFLICT (card, rule) WHERE is_open DO UPDATE SET events = x.events + 1, score = greatest(x.score, s)
+            RETURNING id)
+        INSERT INTO peer.alert_payments SELECT id, NEW.id, fired FROM alert;
     END IF;
     RETURN NEW;
 END
