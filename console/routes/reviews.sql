@@ -6,12 +6,13 @@ SELECT w.stream, w.event_key, w.alert_id, w.deadline, w.on_timeout, w.event_amou
        w.approvals, w.first_approver,
        sum(w.total) FILTER (WHERE w.place = 1) OVER () AS waiting
 FROM risk_alert.on_all_nodes(format(
-         $$SELECT r.*, (SELECT a.entity FROM risk_alert.alerts a WHERE a.alert_id = r.alert_id)
-           FROM (SELECT *, count(*) OVER () AS total, row_number() OVER (ORDER BY deadline, event_key) AS place
-                 FROM risk_alert.reviews
-                 WHERE state = 'waiting' AND (%1$L::text IS NULL OR stream = %1$L)
-                   AND (%2$L::bigint[] IS NULL OR alert_id = ANY (%2$L::bigint[]))
-                 ORDER BY place LIMIT %3$L) r$$,
+         $$WITH waiting AS NOT MATERIALIZED (
+               SELECT * FROM risk_alert_internal._own_reviews
+               WHERE state = 'waiting' AND (%1$L::text IS NULL OR stream = %1$L)
+                 AND (%2$L::bigint[] IS NULL OR alert_id = ANY (%2$L::bigint[])))
+           SELECT r.*, (SELECT a.entity FROM risk_alert.alerts a WHERE a.alert_id = r.alert_id),
+                  (SELECT count(*) FROM waiting) AS total, row_number() OVER () AS place
+           FROM (SELECT * FROM waiting ORDER BY deadline, event_key LIMIT %3$L) r$$,
          $1::text, CASE WHEN $2::jsonb IS NOT NULL THEN ARRAY(SELECT jsonb_array_elements_text($2)::bigint) END, $3::int)),
      jsonb_to_record(result) w (stream text, event_key text, alert_id bigint, deadline timestamptz, on_timeout text,
                                 event_amount numeric, entity text, claimed_by text, revision int,

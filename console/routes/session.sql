@@ -21,23 +21,19 @@ SELECT s.stream, s.table_name, s.key, s.event_time, s.review_at, s.deny_at, s.ve
              UNION SELECT unnest(f.lookup) FROM risk_alert.features f
                     WHERE f.stream = s.stream AND f.entity_sql IS NULL AND f.lookup_sql IS NULL
              EXCEPT SELECT s.currency ORDER BY 1) AS entity_columns,
-       EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-                WHERE format('%I.%I', n.nspname, c.relname) = s.table_name
-                  AND has_any_column_privilege(c.oid, 'SELECT')) AS readable,
-       EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-                 JOIN pg_attribute a ON a.attrelid = c.oid JOIN pg_type t ON t.oid = a.atttypid
-                WHERE format('%I.%I', n.nspname, c.relname) = s.table_name AND a.attname = s.event_time
-                  AND t.typoutput = 'date_out'::regproc) AS dated,
+       has_any_column_privilege(c.oid, 'SELECT') IS TRUE AS readable,
+       EXISTS (SELECT FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+                WHERE a.attrelid = c.oid AND a.attname = s.event_time AND t.typoutput = 'date_out'::regproc) AS dated,
        (SELECT max(CASE o.on_deny WHEN 'mark' THEN 'marks' ELSE 'refuses' END)
-        FROM pg_trigger g JOIN pg_class c ON c.oid = g.tgrelid JOIN pg_namespace n ON n.oid = c.relnamespace,
-             risk_alert_internal._parse_screen(risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)) o
-        WHERE g.tgfoid = 'risk_alert.screen()'::regprocedure AND g.tgenabled IN ('O', 'A')
-          AND format('%I.%I', n.nspname, c.relname) = s.table_name) AS screen,
+        FROM pg_trigger g, risk_alert_internal._parse_screen(risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)) o
+        WHERE g.tgrelid = c.oid AND g.tgfoid = 'risk_alert.screen()'::regprocedure AND g.tgenabled IN ('O', 'A')) AS screen,
        least((SELECT t.last_event_time FROM risk_alert.stat_streams t
                WHERE t.stream = s.stream AND isfinite(t.last_event_time))::date,
              COALESCE((now() - s.label_delay)::date - 1, current_date)) AS labelled_until,
        current_date AS today
-FROM risk_alert.streams s, risk_alert_internal._amount_column(s.amount, s.amount_sql) m,
+FROM risk_alert.streams s
+     LEFT JOIN (pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace) ON format('%I.%I', n.nspname, c.relname) = s.table_name,
+     risk_alert_internal._amount_column(s.amount, s.amount_sql) m,
      LATERAL (SELECT COALESCE(jsonb_object_agg(path[1], kind), '{}') AS parties
               FROM jsonb_each_text(s.parties) e (name, kind), parse_ident(name) path WHERE cardinality(path) = 1) p
 ORDER BY s.rules DESC, s.stream;
