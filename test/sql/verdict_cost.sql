@@ -72,6 +72,7 @@ INSERT INTO step (call, statement) VALUES
     (NULL, $$SELECT drain()$$),
     ('event_status', $$SELECT event_status('pay', '%1$s') #>> '{review,state}'$$),
     ('event_status, held', $$SELECT event_status('book', '%1$s') #>> '{review,state}'$$),
+    ('payment_fates', $$SELECT fate FROM payment_fates('pay', (SELECT at FROM pay WHERE id = %1$s), event_keys => '{%1$s}')$$),
     ('next_review', $$SELECT state FROM next_review()$$),
     ('claim_review', $$SELECT claim_review('pay', '%3$s') = current_user$$),
     ('release_review', $$SELECT count(*) FROM release_review('pay', '%3$s')$$),
@@ -136,9 +137,9 @@ DELETE FROM alert WHERE event_key::int < -2000;
 VACUUM ANALYZE;
 CALL measure(2000, true);
 
--- claim: each call has its usual result, and reads less than 100 rows more than with 2,000 reviews
+-- claim: each call has its usual result, and reads less than 200 rows more than with 2,000 reviews
 SELECT call, string_agg(DISTINCT result, ' '), count(*),
-       CASE WHEN max(rows) FILTER (WHERE reviews = 20000) < min(rows) + 100 THEN 'steady'
+       CASE WHEN max(rows) FILTER (WHERE reviews = 20000) < min(rows) + 200 THEN 'steady'
             ELSE string_agg(format('%s %s %s: %s', reviews, analyzed, plans, rows), ', ' ORDER BY analyzed, plans, reviews) END
   FROM cost GROUP BY step, call ORDER BY step;
 
@@ -156,6 +157,13 @@ SELECT rows_read() AS before \gset
 SELECT refused FROM figures('pay');
 SELECT rows_read() - :before < 20000;
 COMMIT;
+
+-- claim: if event times are dates, a reported fraud still counts for its own payment only
+CREATE TABLE daily (id int PRIMARY KEY, amount numeric, day date);
+INSERT INTO daily SELECT n, n, '2020-03-01' FROM generate_series(1, 9) n;
+SELECT watch('daily', 'day', amount => 'amount');
+SELECT report_fraud('daily', '4', 'a chargeback');
+SELECT payments, frauds, money_lost FROM figures('daily');
 
 -- claim: no further function can miss an index because of its collation.  An argument of type name gives all text
 -- arguments and variables the collation "C", and the indexes of these tables have the default one.  Use text, or

@@ -47,9 +47,11 @@ AS $$
 DECLARE
     of_stream CONSTANT int := (risk_alert_internal._find_stream(stream_name)).stream_id;
 BEGIN
+    -- With OFFSET, each key costs one index lookup, whatever the statistics say
     RETURN QUERY
-        SELECT r.event_key, NULL::timestamptz, NULL::bytea, r.state, r.decided_by FROM risk_alert.review r
-         WHERE (r.stream_id, r.wait, r.generation) = (of_stream, 0, 0) AND (keys IS NULL OR r.event_key = ANY (keys))
+        SELECT r.event_key, NULL::timestamptz, NULL::bytea, r.state, r.decided_by FROM (SELECT DISTINCT unnest(COALESCE(keys, '{NULL}'))) k (key),
+               LATERAL (SELECT * FROM risk_alert.review v WHERE (v.stream_id, v.wait, v.generation) = (of_stream, 0, 0)
+                           AND (keys IS NULL OR v.event_id = risk_alert_internal._event_id(k.key)) OFFSET 0) r
         UNION ALL
         SELECT DISTINCT NULL, c.event_time, c.key_digest, 'fraud', NULL::name FROM risk_alert.confirmed_event c
          WHERE c.stream_id = of_stream AND c.event_time >= from_time AND c.event_time <= to_time AND c.withdrawn_at IS NULL
@@ -196,8 +198,10 @@ COMMENT ON FUNCTION risk_alert_internal._refused_anywhere(text, timestamptz, tim
     'internal: _refused_payments() of all nodes whose rows the table shows here';
 
 -- Builds a query that returns rows of type _fate.  It leaves out a refused attempt if a payment with the same key
--- is stored.  A stored draft does not count for that, even if it was voided.
-CREATE FUNCTION risk_alert_internal._fate_query(stream_name text, from_time timestamptz, to_time timestamptz, keys text[]) RETURNS text
+-- is stored.  A stored draft does not count for that, even if it was voided.  With "for_sums", only the payments that may
+-- have been stopped get their key and customer.
+CREATE FUNCTION risk_alert_internal._fate_query(stream_name text, from_time timestamptz, to_time timestamptz, keys text[],
+                                                for_sums bool DEFAULT false) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET datestyle = 'ISO'
@@ -221,7 +225,7 @@ BEGIN
     RETURN format($q$
         WITH judged AS MATERIALIZED (SELECT * FROM risk_alert_internal._judged_anywhere(%1$s)),
              refused AS MATERIALIZED (SELECT * FROM risk_alert_internal._refused_anywhere(%1$s))
-        SELECT p.event_key, p.event_time, p.customer, p.amount, p.currency,
+        SELECT CASE WHEN %5$s THEN p.event_key END AS event_key, p.event_time, CASE WHEN %5$s THEN p.customer END AS customer, p.amount, p.currency,
                CASE WHEN p.is_paid THEN 'paid' WHEN r.state = 'waiting' THEN 'waiting'
                     WHEN r.state = 'denied' THEN CASE WHEN r.decided_by IS NULL THEN 'expired' ELSE 'denied' END
                     WHEN p.decision = 'deny' THEN 'refused' WHEN p.is_void THEN 'void' ELSE p.otherwise END AS fate,
@@ -230,7 +234,7 @@ BEGIN
           FROM (%2$s) p
           LEFT JOIN judged r ON r.event_time IS NULL AND r.event_key = p.event_key
           LEFT JOIN judged c ON c.state = 'fraud' AND c.event_time = p.event_time
-                            AND (c.digest = risk_alert_internal._key_digest(p.event_key)) IS TRUE
+                            AND (c.digest = risk_alert_internal._key_digest(p.event_key)) %6$s
           LEFT JOIN judged b ON b.state = 'blocked' AND (b.event_time, b.event_key) = (p.event_time, p.event_key)
          WHERE NOT p.is_draft
         UNION ALL
@@ -238,10 +242,13 @@ BEGIN
         format('%L, %s, %s, %L', s.name, since, before, keys), stored, risk_alert_internal._qualified(s.relation),
         CASE WHEN risk_alert_internal._citus_kind(s.relation) IS NOT NULL THEN 'false'
              ELSE concat(risk_alert_internal._row_by_key(s, 'f.event_key'), format(' AND t.%I IS NOT NULL', s.event_time),
-                         ' AND NOT ' || (risk_alert_internal._state_conditions(s.stream_id)).is_draft) END);
+                         ' AND NOT ' || (risk_alert_internal._state_conditions(s.stream_id)).is_draft) END,
+        CASE WHEN for_sums THEN $c$p.decision = 'deny' OR r.state = 'denied'$c$ ELSE 'true' END,
+        -- IS TRUE computes a digest only when the times match, which is cheaper unless they are dates
+        CASE WHEN risk_alert_internal._column_base_type(s.relation, s.event_time) <> 'date'::regtype THEN 'IS TRUE' END);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._fate_query(text, timestamptz, timestamptz, text[]) IS
+COMMENT ON FUNCTION risk_alert_internal._fate_query(text, timestamptz, timestamptz, text[], bool) IS
     'internal: the query for the fates of a period, or of some keys';
 
 CREATE FUNCTION risk_alert_internal._payment_fates(stream text, from_time timestamptz, to_time timestamptz, keys text[], caller_path text)
@@ -331,7 +338,7 @@ BEGIN
                        count(*) AS payments, sum(abs(f.amount)) FILTER (WHERE abs(f.amount) < 'Infinity') AS amount
                   FROM (%3$s) f GROUP BY 1, 2, 3, 4, 5, 6$q$,
                 s.stream, COALESCE(s.parties ->> quote_ident(s.entity[1]), s.entity[1], s.stream) || '=',
-                risk_alert_internal._fate_query(s.stream, from_time, to_time, NULL)), caller_path);
+                risk_alert_internal._fate_query(s.stream, from_time, to_time, NULL, for_sums => true)), caller_path);
         EXCEPTION WHEN insufficient_privilege OR object_not_in_prerequisite_state OR undefined_table OR undefined_column THEN
             IF of_stream IS NOT NULL THEN
                 RAISE;

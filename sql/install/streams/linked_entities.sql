@@ -71,13 +71,16 @@ COMMENT ON FUNCTION risk_alert_internal._link_columns(risk_alert.streams, name, 
 -- Returns SQL that prints a column of t as alerts do.  Common types use format(), which is much faster than
 -- _fixed_text(), since their text depends on no setting.
 CREATE FUNCTION risk_alert_internal._column_text(relation regclass, column_name name) RETURNS text
-    LANGUAGE sql STABLE PARALLEL SAFE
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT format(CASE WHEN risk_alert_internal._column_base_type(relation, column_name)
-                            = ANY ('{int4,int8,uuid,text,varchar,inet}'::regtype[])
-                       THEN 'NULLIF(pg_catalog.format(''%%s'', t.%I), '''')' ELSE 'risk_alert_internal._fixed_text(t.%I)' END
-                  || ' COLLATE pg_catalog."default"', column_name)
+DECLARE
+    type CONSTANT regtype := risk_alert_internal._column_base_type(relation, column_name);
+BEGIN
+    RETURN format(CASE WHEN type = ANY ('{int4,int8,uuid}'::regtype[]) THEN 't.%I::pg_catalog.text'
+                       WHEN type = ANY ('{text,varchar,inet}'::regtype[]) THEN 'NULLIF(pg_catalog.format(''%%s'', t.%I), '''')'
+                       ELSE 'risk_alert_internal._fixed_text(t.%I)' END || ' COLLATE pg_catalog."default"', column_name);
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._column_text(regclass, name) IS
     'internal: SQL for a column of t as alerts show it; NULL if that is empty';
