@@ -33,12 +33,14 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._preload_hint() IS 'internal: how to preload the library';
 
 CREATE FUNCTION risk_alert_internal._qualified(relation regclass) RETURNS text
-    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT pg_catalog.format('%I.%I', n.nspname, c.relname)
-      FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-     WHERE c.oid = relation
+BEGIN
+    RETURN (SELECT pg_catalog.format('%I.%I', n.nspname, c.relname)
+              FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+             WHERE c.oid = relation);
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._qualified(regclass) IS 'internal: a table''s quoted and qualified name, NULL if it is gone';
 

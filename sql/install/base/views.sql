@@ -47,14 +47,16 @@ COMMENT ON VIEW risk_alert_internal._captures IS 'internal: why rows of a table 
 
 -- src/features/define/currency.c chooses the same column.
 CREATE FUNCTION risk_alert_internal._currency_of(relation regclass) RETURNS name
-    LANGUAGE sql STABLE STRICT PARALLEL SAFE SECURITY DEFINER
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT a.attname FROM pg_attribute a
-     WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped AND COALESCE(
-               a.attname = (SELECT o.currency FROM risk_alert.stream s JOIN risk_alert.stream_option o USING (stream_id) WHERE s.relation = $1),
-               a.attname ~* 'currency|^(ccy|asset)(_id|_code)?$' AND a.atttypid <> ALL ('{numeric,float8,float4}'::regtype[]::oid[]))
-     ORDER BY octet_length(a.attname), a.attnum LIMIT 1
+BEGIN
+    RETURN (SELECT a.attname FROM pg_attribute a
+             WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped AND COALESCE(
+                       a.attname = (SELECT o.currency FROM risk_alert.stream s JOIN risk_alert.stream_option o USING (stream_id) WHERE s.relation = $1),
+                       a.attname ~* 'currency|^(ccy|asset)(_id|_code)?$' AND a.atttypid <> ALL ('{numeric,float8,float4}'::regtype[]::oid[]))
+             ORDER BY octet_length(a.attname), a.attnum LIMIT 1);
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._currency_of(regclass) IS 'internal: the column of a table that holds the currency, or NULL';
 

@@ -142,34 +142,37 @@ COMMENT ON FUNCTION risk_alert_internal._late_events() IS
 -- On Citus, entities that span shards are ignored, because one statement's rows are written shard by shard.
 CREATE FUNCTION risk_alert_internal._check_event_order(s risk_alert.stream)
     RETURNS SETOF risk_alert_internal._finding
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT 'event_order',
-           CASE WHEN bool_or(l.screened) OR max(l.microseconds) >= 1000000
-                THEN 'warning' ELSE 'info' END,
-           s.name::text, 'event times arrive out of order',
-           format('Events that arrived after a later event with the same %s: at least %s, late by '
-                  'up to %s. An event does not see events with a later time, and earlier scores '
-                  'are not revised, so a limit can be passed without an alert%s.',
-                  l.entity, sum(l.events),
-                  justify_hours(max(l.microseconds) * interval '1 microsecond'),
-                  CASE WHEN bool_or(l.screened) THEN ' or a refusal' END),
-           CASE WHEN e.shared THEN 'Use'
-                ELSE 'If a limit must hold in any order, screen the table with concurrency pending or serial. Or use'
-           END || ' the time of arrival as the event time, with DEFAULT clock_timestamp().'
-      FROM risk_alert_internal._late_events() l
-     CROSS JOIN LATERAL (
-            SELECT count(*) > 0 AND array_position(string_to_array(l.entity, ', '),
-                                        risk_alert_internal._distribution_column(s.relation)::text) IS NULL
-              FROM risk_alert_internal._shared_features(s)) e (shared)
-     WHERE l.stream_id = s.stream_id
-       AND NOT (e.shared AND risk_alert_internal._citus_kind(s.relation) IS NOT NULL)
-       AND (NOT l.screened
-            OR EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
-                        WHERE (risk_alert_internal._parse_screen(t.arguments)).concurrency = 'committed'))
-     GROUP BY l.entity, e.shared
-     ORDER BY l.entity
+BEGIN
+    RETURN QUERY
+        SELECT 'event_order',
+               CASE WHEN bool_or(l.screened) OR max(l.microseconds) >= 1000000
+                    THEN 'warning' ELSE 'info' END,
+               s.name::text, 'event times arrive out of order',
+               format('Events that arrived after a later event with the same %s: at least %s, late by '
+                      'up to %s. An event does not see events with a later time, and earlier scores '
+                      'are not revised, so a limit can be passed without an alert%s.',
+                      l.entity, sum(l.events),
+                      justify_hours(max(l.microseconds) * interval '1 microsecond'),
+                      CASE WHEN bool_or(l.screened) THEN ' or a refusal' END),
+               CASE WHEN e.shared THEN 'Use'
+                    ELSE 'If a limit must hold in any order, screen the table with concurrency pending or serial. Or use'
+               END || ' the time of arrival as the event time, with DEFAULT clock_timestamp().'
+          FROM risk_alert_internal._late_events() l
+         CROSS JOIN LATERAL (
+                SELECT count(*) > 0 AND array_position(string_to_array(l.entity, ', '),
+                                            risk_alert_internal._distribution_column(s.relation)::text) IS NULL
+                  FROM risk_alert_internal._shared_features(s)) e (shared)
+         WHERE l.stream_id = s.stream_id
+           AND NOT (e.shared AND risk_alert_internal._citus_kind(s.relation) IS NOT NULL)
+           AND (NOT l.screened
+                OR EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
+                            WHERE (risk_alert_internal._parse_screen(t.arguments)).concurrency = 'committed'))
+         GROUP BY l.entity, e.shared
+         ORDER BY l.entity;
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_event_order(risk_alert.stream) IS
     'internal: findings about events that arrive out of order';

@@ -15,52 +15,56 @@ COMMENT ON FUNCTION risk_alert_internal._window_columns(int) IS
 -- random.
 CREATE FUNCTION risk_alert_internal._expected_windows(s risk_alert.stream)
     RETURNS TABLE (entity text, seconds float8, entities float8, events float8, bytes float8)
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET datestyle = 'ISO'
 AS $$
-    WITH stats AS MATERIALIZED (
-        SELECT p.isleaf, c.oid, c.reltuples::float8 AS tuples, x.*
-          FROM risk_alert_internal._partitions(s.relation) p
-          JOIN pg_class c ON c.oid = p.relid AND c.reltuples > 0
-          JOIN pg_namespace n ON n.oid = c.relnamespace,
-               LATERAL (SELECT t.attname, t.null_frac, t.n_distinct, t.most_common_freqs AS shares,
-                               CASE WHEN t.attname = s.event_time THEN t.most_common_vals::text END AS common,
-                               CASE WHEN t.attname = s.event_time THEN t.histogram_bounds::text END AS bounds
-                          FROM pg_stats t
-                         WHERE t.schemaname = n.nspname AND t.tablename = c.relname AND t.inherited <> p.isleaf
-                        OFFSET 0) x),
-    bucket AS MATERIALIZED (
-        SELECT date_part('epoch', b.at) AS ends, date_part('epoch', b.at) - date_part('epoch', b.begins) AS width,
-               t.tuples * b.share AS events
-          FROM stats t,
-               LATERAL (SELECT h.at, lag(h.at) OVER (ORDER BY h.at) AS begins,
-                               (1 - t.null_frac - COALESCE((SELECT sum(f) FROM unnest(t.shares) f), 0))
-                               / NULLIF(count(*) OVER () - 1, 0) AS share
-                          FROM unnest(t.bounds::timestamptz[]) h (at)
-                         UNION ALL
-                        SELECT v.at, v.at, v.share FROM unnest(t.common::timestamptz[], t.shares) v (at, share)) b
-         WHERE t.isleaf AND isfinite(b.at) AND isfinite(b.begins))
-    SELECT w.entity, w.seconds, entities, e.events,
-           entities * w.window_bytes + LEAST(e.events, entities * w.most_events) * w.event_bytes
-      FROM (SELECT DISTINCT c.entity, c.entity_attnums, c.seconds, c.most_events, c.window_bytes, c.event_bytes
-              FROM risk_alert_internal._window_columns(s.stream_id) c) w,
-           LATERAL (SELECT COALESCE(exp(sum(ln(GREATEST(c.different, 1)))), 1) AS different,
-                           COALESCE(min(c.present), 1) AS present
-                      FROM (SELECT max(CASE WHEN t.n_distinct < 0 THEN -t.n_distinct * t.tuples ELSE t.n_distinct END)
-                                       AS different, max(1 - t.null_frac) AS present
-                              FROM pg_attribute a JOIN stats t USING (attname)
-                             WHERE a.attrelid = s.relation AND a.attnum = ANY (w.entity_attnums)
-                             GROUP BY a.attnum) c) d,
-           LATERAL (SELECT d.present * max(p.events) AS events
-                      FROM (SELECT sum(b.events * w.seconds / GREATEST(b.width, w.seconds))
-                                       OVER (ORDER BY b.ends RANGE w.seconds PRECEDING) AS events
-                              FROM bucket b) p) e,
-           -- a computed entity has no statistics, so estimate the number of entities from the number of events
-           -- alone
-           LEAST(d.different, 1e6 * e.events) possible,
-           float8(possible * (1 - exp(-LEAST(e.events / NULLIF(possible, 0), 50)))) entities
-     WHERE e.events > 0
+#variable_conflict use_column
+BEGIN
+    RETURN QUERY
+        WITH stats AS MATERIALIZED (
+            SELECT p.isleaf, c.oid, c.reltuples::float8 AS tuples, x.*
+              FROM risk_alert_internal._partitions(s.relation) p
+              JOIN pg_class c ON c.oid = p.relid AND c.reltuples > 0
+              JOIN pg_namespace n ON n.oid = c.relnamespace,
+                   LATERAL (SELECT t.attname, t.null_frac, t.n_distinct, t.most_common_freqs AS shares,
+                                   CASE WHEN t.attname = s.event_time THEN t.most_common_vals::text END AS common,
+                                   CASE WHEN t.attname = s.event_time THEN t.histogram_bounds::text END AS bounds
+                              FROM pg_stats t
+                             WHERE t.schemaname = n.nspname AND t.tablename = c.relname AND t.inherited <> p.isleaf
+                            OFFSET 0) x),
+        bucket AS MATERIALIZED (
+            SELECT date_part('epoch', b.at) AS ends, date_part('epoch', b.at) - date_part('epoch', b.begins) AS width,
+                   t.tuples * b.share AS events
+              FROM stats t,
+                   LATERAL (SELECT h.at, lag(h.at) OVER (ORDER BY h.at) AS begins,
+                                   (1 - t.null_frac - COALESCE((SELECT sum(f) FROM unnest(t.shares) f), 0))
+                                   / NULLIF(count(*) OVER () - 1, 0) AS share
+                              FROM unnest(t.bounds::timestamptz[]) h (at)
+                             UNION ALL
+                            SELECT v.at, v.at, v.share FROM unnest(t.common::timestamptz[], t.shares) v (at, share)) b
+             WHERE t.isleaf AND isfinite(b.at) AND isfinite(b.begins))
+        SELECT w.entity, w.seconds, entities, e.events,
+               entities * w.window_bytes + LEAST(e.events, entities * w.most_events) * w.event_bytes
+          FROM (SELECT DISTINCT c.entity, c.entity_attnums, c.seconds, c.most_events, c.window_bytes, c.event_bytes
+                  FROM risk_alert_internal._window_columns(s.stream_id) c) w,
+               LATERAL (SELECT COALESCE(exp(sum(ln(GREATEST(c.different, 1)))), 1) AS different,
+                               COALESCE(min(c.present), 1) AS present
+                          FROM (SELECT max(CASE WHEN t.n_distinct < 0 THEN -t.n_distinct * t.tuples ELSE t.n_distinct END)
+                                           AS different, max(1 - t.null_frac) AS present
+                                  FROM pg_attribute a JOIN stats t USING (attname)
+                                 WHERE a.attrelid = s.relation AND a.attnum = ANY (w.entity_attnums)
+                                 GROUP BY a.attnum) c) d,
+               LATERAL (SELECT d.present * max(p.events) AS events
+                          FROM (SELECT sum(b.events * w.seconds / GREATEST(b.width, w.seconds))
+                                           OVER (ORDER BY b.ends RANGE w.seconds PRECEDING) AS events
+                                  FROM bucket b) p) e,
+               -- a computed entity has no statistics, so estimate the number of entities from the number of events
+               -- alone
+               LEAST(d.different, 1e6 * e.events) possible,
+               float8(possible * (1 - exp(-LEAST(e.events / NULLIF(possible, 0), 50)))) entities
+         WHERE e.events > 0;
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._expected_windows(risk_alert.stream) IS
     'internal: for each entity of stat_features, estimates of the windows that have events; none without statistics';

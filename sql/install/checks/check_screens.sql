@@ -90,13 +90,16 @@ COMMENT ON FUNCTION risk_alert_internal._check_screens(risk_alert.stream) IS
     'internal: findings about triggers that screen a stream';
 
 CREATE FUNCTION risk_alert_internal._check_limit_indexes(s risk_alert.stream) RETURNS SETOF risk_alert_internal._finding
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT 'index', 'warning', format('%s.%s', s.name, l.name), 'a limit lacks an index on a referenced table',
-           'A payment whose entity is not in memory reads the whole table.', i.statement
-      FROM risk_alert_internal._limits l, risk_alert_internal._limit_indexes(l.stream_id, l.name) i
-     WHERE l.stream_id = s.stream_id AND l.status = 'active' AND i.relation <> s.relation
+BEGIN
+    RETURN QUERY
+        SELECT 'index', 'warning', format('%s.%s', s.name, l.name), 'a limit lacks an index on a referenced table',
+               'A payment whose entity is not in memory reads the whole table.', i.statement
+          FROM risk_alert_internal._limits l, risk_alert_internal._limit_indexes(l.stream_id, l.name) i
+         WHERE l.stream_id = s.stream_id AND l.status = 'active' AND i.relation <> s.relation;
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_limit_indexes(risk_alert.stream) IS
     'internal: findings about limits whose entities cannot be found quickly in referenced tables';

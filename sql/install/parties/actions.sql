@@ -185,7 +185,7 @@ CREATE FUNCTION risk_alert_internal._nodes_of_action(action text, stream text, s
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT CASE WHEN action IN ('fraud', 'no fraud') THEN '{}'
+    SELECT CASE WHEN action IN ('fraud', 'no fraud') OR NOT EXISTS (SELECT FROM risk_alert.streams s WHERE s.scope = 'cluster') THEN '{}'
                 WHEN risk_alert_internal._spans_nodes($2)
                      -- pass_once() is forwarded to the payment's node, which then makes the copies
                      OR (action = 'pass' AND EXISTS (SELECT FROM risk_alert.streams s WHERE (s.stream, s.scope) = ($2, 'cluster')))

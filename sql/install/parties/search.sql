@@ -7,17 +7,20 @@
 -- joined by AND, as with a tenant's id, this takes the one on the stream's entity, or else the first.
 CREATE FUNCTION risk_alert_internal._equality_links(stream_name text)
     RETURNS TABLE (reference name, relation regclass, own_column name, parent name, parent_column name)
-    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 3
+    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 3
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT DISTINCT ON (r.name) r.name, r.relation, p.own[2]::name, NULLIF(p.other[1], 'event')::name, p.other[2]::name
-      FROM risk_alert.stream s JOIN risk_alert.reference r USING (stream_id) LEFT JOIN risk_alert.stream_option o USING (stream_id),
-           regexp_split_to_array(array_to_string(risk_alert_internal._expression_tokens(r.match), ' '), ' and ', 'i') terms,
-           unnest(terms) WITH ORDINALITY t (term, n),
-           regexp_match(t.term, '^((?:"[^"]+"|\w+)[.](?:"[^"]+"|\w+)) = ((?:"[^"]+"|\w+)[.](?:"[^"]+"|\w+))$') side,
-           LATERAL (VALUES (parse_ident(side[1]), parse_ident(side[2])), (parse_ident(side[2]), parse_ident(side[1]))) p (own, other)
-     WHERE s.name = stream_name AND p.own[1] = r.name AND p.other[1] <> r.name AND r.match !~* '\mor\M'
-     ORDER BY r.name, p.other[2] = o.entity[1] DESC NULLS LAST, p.other[2] ~* 'tenant|merchant|org|currency', t.n
+BEGIN
+    RETURN QUERY
+        SELECT DISTINCT ON (r.name) r.name, r.relation, p.own[2]::name, NULLIF(p.other[1], 'event')::name, p.other[2]::name
+          FROM risk_alert.stream s JOIN risk_alert.reference r USING (stream_id) LEFT JOIN risk_alert.stream_option o USING (stream_id),
+               regexp_split_to_array(array_to_string(risk_alert_internal._expression_tokens(r.match), ' '), ' and ', 'i') terms,
+               unnest(terms) WITH ORDINALITY t (term, n),
+               regexp_match(t.term, '^((?:"[^"]+"|\w+)[.](?:"[^"]+"|\w+)) = ((?:"[^"]+"|\w+)[.](?:"[^"]+"|\w+))$') side,
+               LATERAL (VALUES (parse_ident(side[1]), parse_ident(side[2])), (parse_ident(side[2]), parse_ident(side[1]))) p (own, other)
+         WHERE s.name = stream_name AND p.own[1] = r.name AND p.other[1] <> r.name AND r.match !~* '\mor\M'
+         ORDER BY r.name, p.other[2] = o.entity[1] DESC NULLS LAST, p.other[2] ~* 'tenant|merchant|org|currency', t.n;
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._equality_links(text) IS
     'internal: the references that one column links to the event, or to a parent reference';

@@ -7,6 +7,8 @@ CREATE FUNCTION risk_alert_internal._act_on_party(action text, kind text, value 
 AS $$
 DECLARE
     party CONSTANT text := risk_alert_internal._party_value(kind, value);
+    streams text[];
+    types oid[];
     unscreened text;
     other text;
     state text;
@@ -18,14 +20,15 @@ BEGIN
             USING HINT = 'SELECT * FROM risk_alert.party_actions WHERE action IN (''block'', ''trust'') AND state = ''active''';
     END IF;
     state := risk_alert_internal._take_action(action, NULL, kind, ARRAY[party], until, note);
-    FOR unscreened IN SELECT DISTINCT c.stream FROM risk_alert_internal._party_columns(_act_on_party.kind) c
-                       WHERE action = 'block' AND NOT c.is_screened ORDER BY 1 LOOP
+    SELECT array_agg(DISTINCT c.stream) FILTER (WHERE NOT c.is_screened), array_agg(DISTINCT c.type) FILTER (WHERE t.typcategory <> 'S')
+      INTO streams, types FROM risk_alert_internal._party_columns(_act_on_party.kind) c LEFT JOIN pg_type t ON t.oid = c.type;
+    FOR unscreened IN SELECT unnest(streams) WHERE action = 'block' LOOP
         RAISE WARNING 'in stream "%", the block only raises alerts', unscreened
             USING DETAIL = 'The stream has no screen that could stop a payment.',
                   HINT = 'An administrator can add one; see doc/screening.md.';
     END LOOP;
-    FOR other IN SELECT DISTINCT risk_alert_internal._as_type(party, c.type) FROM risk_alert_internal._party_columns(_act_on_party.kind) c
-                   JOIN pg_type t ON t.oid = c.type WHERE t.typcategory <> 'S' AND risk_alert_internal._as_type(party, c.type) <> party LOOP
+    FOR other IN SELECT DISTINCT spelling FROM unnest(types) type, risk_alert_internal._as_type(party, type) spelling
+                  WHERE spelling <> party LOOP
         RAISE WARNING 'some streams spell % % as %, and are not covered', kind, party, other
             USING HINT = 'Repeat the call with that spelling.';
     END LOOP;

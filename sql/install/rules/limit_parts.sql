@@ -4,16 +4,18 @@
 -- stored beside the arguments, and the limit is generated again when either changes.
 
 CREATE FUNCTION risk_alert_internal._denial_marks(s risk_alert.stream, OUT columns text[], OUT decision text)
-    LANGUAGE sql STABLE PARALLEL SAFE
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT array_remove(ARRAY[c.decision, c.result], NULL), COALESCE(c.decision, c.result || ' ->> ''decision''')
+BEGIN
+    SELECT array_remove(ARRAY[c.decision, c.result], NULL), COALESCE(c.decision, c.result || ' ->> ''decision''') INTO columns, decision
       FROM pg_trigger g,
            risk_alert_internal._parse_screen(risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)) o,
            LATERAL (SELECT quote_ident(o.decision_column), quote_ident(o.result_column)) c (decision, result)
      WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
        AND g.tgtype & 4 <> 0    -- for INSERT
-     ORDER BY g.tgname LIMIT 1
+     ORDER BY g.tgname LIMIT 1;
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._denial_marks(risk_alert.stream) IS
     'internal: the columns that show a screen''s decision, and an expression for it; NULLs without a screen';

@@ -46,31 +46,37 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._fixed_output(anyelement, anycompatible, record) IS
     'internal: formats an event, whatever the session''s settings';
 
+-- Helpers that build queries run many times for each page of the console.  They are in PL/pgSQL, which keeps its plans;
+-- before PostgreSQL 18, a function in SQL is planned again by each statement that calls it.
 CREATE FUNCTION risk_alert_internal._column_base_type(relation regclass, column_name name)
     RETURNS regtype
-    LANGUAGE sql STABLE PARALLEL SAFE
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    WITH RECURSIVE chain (type, base) AS (
-        SELECT 0::oid, a.atttypid FROM pg_catalog.pg_attribute a
-         WHERE a.attrelid = relation AND a.attname = column_name
-        UNION ALL
-        SELECT t.oid, t.typbasetype FROM chain c JOIN pg_catalog.pg_type t ON t.oid = c.base)
-    SELECT c.type::regtype FROM chain c WHERE c.base = 0
+DECLARE
+    base oid := (SELECT a.atttypid FROM pg_attribute a WHERE a.attrelid = relation AND a.attname = column_name);
+    result regtype;
+BEGIN
+    WHILE base <> 0 LOOP
+        SELECT t.oid, t.typbasetype INTO result, base FROM pg_type t WHERE t.oid = base;
+    END LOOP;
+    RETURN result;
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._column_base_type(regclass, name) IS
     'internal: the type of a column, or the base type of its domain';
 
 CREATE FUNCTION risk_alert_internal._equals_text(relation regclass, column_name name, value text)
     RETURNS text
-    LANGUAGE sql STABLE PARALLEL SAFE
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT pg_catalog.format('t.%I %s', column_name, pg_catalog.replace(
-               risk_alert_internal._equals(type), '$1',
-               pg_catalog.format('(SELECT risk_alert_internal._fixed_input(%s, NULL::%s))',
-                                 value, pg_catalog.format_type(type, -1))))
-      FROM risk_alert_internal._column_base_type(relation, column_name) type
+DECLARE
+    type CONSTANT regtype := risk_alert_internal._column_base_type(relation, column_name);
+BEGIN
+    RETURN format('t.%I %s', column_name, replace(risk_alert_internal._equals(type), '$1',
+                  format('(SELECT risk_alert_internal._fixed_input(%s, NULL::%s))', value, format_type(type, -1))));
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._equals_text(regclass, name, text) IS
     'internal: SQL that compares a column of t with a text expression, under any settings';
@@ -78,13 +84,14 @@ COMMENT ON FUNCTION risk_alert_internal._equals_text(regclass, name, text) IS
 CREATE FUNCTION risk_alert_internal._compares_time(relation regclass, column_name name,
                                                    operator text, value text)
     RETURNS text
-    LANGUAGE sql STABLE PARALLEL SAFE
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT pg_catalog.format('t.%I OPERATOR(pg_catalog.%s) %s', column_name, operator,
-               CASE risk_alert_internal._column_base_type(relation, column_name)
-                   WHEN 'timestamptz'::regtype THEN value
-                   ELSE pg_catalog.format('pg_catalog.timezone(''UTC'', %s)', value) END)
+BEGIN
+    RETURN format('t.%I OPERATOR(pg_catalog.%s) %s', column_name, operator,
+                  CASE risk_alert_internal._column_base_type(relation, column_name) WHEN 'timestamptz'::regtype THEN value
+                       ELSE format('pg_catalog.timezone(''UTC'', %s)', value) END);
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._compares_time(regclass, name, text, text) IS
     'internal: SQL that compares the event time of t with a timestamptz, under any settings';
@@ -233,14 +240,16 @@ COMMENT ON FUNCTION risk_alert_internal._entity_events_of_nodes(text, text, text
     'internal: entity_events() for a stream over several nodes';
 
 CREATE FUNCTION risk_alert_internal._lacks_index(relation regclass, column_name name) RETURNS bool
-    LANGUAGE sql VOLATILE PARALLEL SAFE
+    LANGUAGE plpgsql VOLATILE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT COALESCE(sum(pg_relation_size(p.relid)), 0) > 16 * 1024 * 1024
-      FROM (SELECT relation UNION SELECT t.relid FROM pg_partition_tree(relation) t) p (relid)
-     WHERE NOT EXISTS (SELECT FROM pg_index i JOIN pg_attribute a ON (a.attrelid, a.attnum) = (i.indrelid, i.indkey[0])
-                        WHERE i.indrelid = p.relid AND a.attname = column_name AND i.indisvalid AND i.indpred IS NULL
-                          AND pg_index_column_has_property(i.indexrelid, 1, 'orderable'))
+BEGIN
+    RETURN (SELECT COALESCE(sum(pg_relation_size(p.relid)), 0) > 16 * 1024 * 1024
+              FROM (SELECT relation UNION SELECT t.relid FROM pg_partition_tree(relation) t) p (relid)
+             WHERE NOT EXISTS (SELECT FROM pg_index i JOIN pg_attribute a ON (a.attrelid, a.attnum) = (i.indrelid, i.indkey[0])
+                                WHERE i.indrelid = p.relid AND a.attname = column_name AND i.indisvalid AND i.indpred IS NULL
+                                  AND pg_index_column_has_property(i.indexrelid, 1, 'orderable') OFFSET 0));
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lacks_index(regclass, name) IS
     'internal: would a search by this column read more than 16 MB, because no B-tree begins with it?';

@@ -28,12 +28,14 @@ CREATE TYPE risk_alert_internal._event_search AS (
 COMMENT ON TYPE risk_alert_internal._event_search IS 'internal: the arguments of find_events()';
 
 CREATE FUNCTION risk_alert_internal._readable_columns(relation regclass) RETURNS text
-    LANGUAGE sql STABLE PARALLEL SAFE
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT string_agg(format('t.%I', a.attname), ', ' ORDER BY a.attnum) FROM pg_attribute a
-     WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped
-       AND has_column_privilege(relation, a.attnum, 'SELECT')
+BEGIN
+    RETURN (SELECT string_agg(format('t.%I', a.attname), ', ' ORDER BY a.attnum) FROM pg_attribute a
+             WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped
+               AND has_column_privilege(relation, a.attnum, 'SELECT'));
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._readable_columns(regclass) IS
     'internal: SQL that lists the columns of t which the caller may read';
@@ -284,7 +286,10 @@ DECLARE
     rest risk_alert_internal._event_row := ROW('unsearched');
     ids bigint[];
 BEGIN
-    IF q.event_key IS NOT NULL THEN
+    PERFORM FROM risk_alert.refused_event r WHERE r.stream = q.stream ORDER BY COALESCE(r.event_time, r.refused_at) LIMIT 1;
+    IF NOT FOUND THEN
+        RETURN;     -- search() asks all streams, and the queries below take long to plan
+    ELSIF q.event_key IS NOT NULL THEN
         ids := ARRAY(SELECT r.refused_id FROM risk_alert.refused_event r
                       WHERE hashtextextended(r.event_key, 0) = hashtextextended(q.event_key, 0) LIMIT q.max_scan + 1);
     ELSIF q.value IS NOT NULL THEN

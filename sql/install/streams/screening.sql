@@ -1,16 +1,21 @@
 -- Screening: the trigger that scores a row before it is stored, see src/screen/screen.c.
 
 CREATE FUNCTION risk_alert_internal._trigger_arguments(relation regclass, trigger name) RETURNS text[]
-    LANGUAGE sql STABLE PARALLEL SAFE
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    WITH RECURSIVE a (n, argument, rest) AS (
-        SELECT 0, NULL::bytea, g.tgargs FROM pg_trigger g WHERE g.tgrelid = relation AND g.tgname = trigger
-         UNION ALL
-        SELECT a.n + 1, substr(a.rest, 1, z.at - 1), substr(a.rest, z.at + 1)
-          FROM a, position(decode('00', 'hex') IN a.rest) z (at) WHERE z.at > 0
-    )
-    SELECT ARRAY(SELECT convert_from(a.argument, getdatabaseencoding()) FROM a WHERE a.n > 0 ORDER BY a.n)
+DECLARE
+    rest bytea := (SELECT g.tgargs FROM pg_trigger g WHERE g.tgrelid = relation AND g.tgname = trigger);
+    arguments text[] := '{}';
+    at int;
+BEGIN
+    WHILE rest <> '' LOOP
+        at := position(decode('00', 'hex') IN rest);
+        arguments := arguments || convert_from(substr(rest, 1, at - 1), getdatabaseencoding());
+        rest := substr(rest, at + 1);
+    END LOOP;
+    RETURN arguments;
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._trigger_arguments(regclass, name) IS
     'internal: the arguments of a trigger';
@@ -29,16 +34,19 @@ COMMENT ON FUNCTION risk_alert_internal._parse_screen(text[]) IS
 CREATE FUNCTION risk_alert_internal._screens(
         relation regclass, OUT on_table regclass, OUT trigger name, OUT definition text, OUT arguments text[])
     RETURNS SETOF record
-    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT g.tgrelid::regclass, g.tgname, pg_catalog.pg_get_triggerdef(g.oid),
-           risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)
-      FROM risk_alert_internal._partitions(relation) tree
-     CROSS JOIN LATERAL (
-            SELECT * FROM pg_catalog.pg_trigger x WHERE x.tgrelid = tree.relid OFFSET 0) g
-     WHERE g.tgfoid = 'risk_alert.screen()'::regprocedure AND g.tgparentid = 0
-     ORDER BY g.tgrelid, g.tgname
+BEGIN
+    RETURN QUERY
+        SELECT g.tgrelid::regclass, g.tgname, pg_catalog.pg_get_triggerdef(g.oid),
+               risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)
+          FROM risk_alert_internal._partitions(relation) tree
+         CROSS JOIN LATERAL (
+                SELECT * FROM pg_catalog.pg_trigger x WHERE x.tgrelid = tree.relid OFFSET 0) g
+         WHERE g.tgfoid = 'risk_alert.screen()'::regprocedure AND g.tgparentid = 0
+         ORDER BY g.tgrelid, g.tgname;
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screens(regclass) IS
     'internal: the triggers of a table that screen its rows';
