@@ -120,7 +120,7 @@ export function Picture({ stream, graph, ring, nameOf, onPick }: Props) {
         })),
       },
     }),
-    [nodes, edges, places, ring, nameOf, isNarrow],
+    [stream, nodes, edges, places, ring, nameOf, isNarrow],
   );
 
   return (
