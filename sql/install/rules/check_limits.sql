@@ -1,5 +1,81 @@
 -- check_limits(): verifies limits against the table with plain SQL.  And the warning about rules that only look like limits.
 
+-- Returns a query for the rows between the times $1 and $2 that exceed a limit.  It reads each row once.  A window's sum is the
+-- entity's running total at the window's end minus that before its start; no frame of a window function could express months,
+-- or periods that depend on the row.  NaN and infinities cannot be subtracted, so huge numbers stand in for them meanwhile.
+CREATE FUNCTION risk_alert_internal._limit_query(s risk_alert.stream, f risk_alert.feature, l risk_alert_internal._limits, maximum text)
+    RETURNS text
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    counted CONSTANT risk_alert.feature := risk_alert_internal._without_drafts(f);
+    restarts CONSTANT text := risk_alert_internal._restart_condition(counted.since);
+    applies CONSTANT text := format('(%s) AND (%s) IS NOT FALSE AND (%s) IS NOT FALSE', l.filter, COALESCE(f.filter, 'true'), l.adds);
+    entity CONSTANT text := COALESCE(f.entity_sql, risk_alert_internal._column_list(f.entity), 'true');
+    key CONSTANT text := (SELECT string_agg(format('event.%I', k), ', ') FROM unnest(s.key) k);
+    parts text;         -- names for the parts of the entity
+    narrowed text;      -- a condition by which an index can find the earlier rows of the checked entities
+    source text;
+    rows text;
+BEGIN
+    SELECT string_agg('e' || p.n, ', '),
+           '(' || string_agg('x.e' || p.n, ', ') FILTER (WHERE t.oid IS NOT NULL) || ') IN (SELECT '
+               || string_agg('e' || p.n, ', ') FILTER (WHERE t.oid IS NOT NULL) || ' FROM checked) AND'
+      INTO parts, narrowed
+      FROM risk_alert_internal._expression_terms('ROW(' || entity || ')') c, unnest(c.arguments) WITH ORDINALITY p (part, n)
+      LEFT JOIN pg_attribute a ON (a.attrelid, quote_ident(a.attname)) = (s.relation, p.part)
+      LEFT JOIN pg_type t ON t.oid = a.atttypid AND t.typnamespace = 'pg_catalog'::regnamespace     -- else = may be another type's
+     WHERE c.place = 1;
+    source := format('%s AS event, LATERAL %s AS x (%s)', risk_alert_internal._qualified(s.relation), risk_alert_internal._with_references(
+        s, 'event', format('%s, %s AS applies, %s AS complete, (%s)::numeric AS maximum, %s AS counts, (%s)::numeric AS value, %s AS restarts',
+                           entity, applies, l.complete, maximum, COALESCE(counted.filter, 'true'), COALESCE(f.value, '1'),
+                           COALESCE(restarts, 'false')), NULL), parts);
+    IF f.since LIKE 'payment in %' THEN
+        RETURN format('SELECT (%s)::text, event.%I::timestamptz, COALESCE(x.value, 0), x.maximum FROM %s WHERE event.%2$I >= $1 AND event.%2$I < $2'
+                      ' AND CASE WHEN x.applies THEN NOT x.complete OR (COALESCE(x.value, 0) > x.maximum) IS NOT FALSE END ORDER BY 2, 1',
+                      key, s.event_time, source);
+    END IF;
+
+    -- "since" is NULL for a row that is not checked itself
+    rows := format($sql$
+        SELECT %1$s, event.%2$I::timestamptz AS at, (%3$s)::text AS key, ROW(%4$s) AS place, x.restarts,
+               CASE WHEN x.counts AND num_nulls(%1$s) = 0 THEN CASE x.value WHEN 'Infinity' THEN 1e1000 WHEN '-Infinity' THEN -1e2000
+                                                                            WHEN 'NaN' THEN 1e3000 ELSE x.value END END AS value,
+               CASE WHEN event.%2$I >= $1 AND x.applies THEN LEAST((%5$s)::timestamptz, event.%2$I) END AS since,
+               CASE WHEN x.applies THEN x.complete END AS complete, CASE WHEN x.applies THEN x.maximum END AS maximum
+          FROM %6$s$sql$, regexp_replace(parts, '\me', 'x.e', 'g'), s.event_time, key,
+        (SELECT string_agg('event.' || o, ', ') FROM unnest(risk_alert_internal._event_order(s, '')) o),
+        (risk_alert_internal._window_bounds(s, f)).since, source);
+
+    -- An entity's rows are numbered by "n".  "passed" of them lie before a row's window, and row "restart" is the last other
+    -- one that restarts it.  If that is a later row of the same time, the row still counts in its own window.
+    RETURN format($sql$
+        WITH checked AS NOT MATERIALIZED (%1$s WHERE event.%2$I >= $1 AND event.%2$I < $2),
+        rows AS (TABLE checked UNION ALL %1$s WHERE %3$s $1 > '-infinity' AND event.%2$I < $1 AND event.%2$I > (SELECT min(since) FROM checked)),
+        numbered AS (
+            SELECT *, row_number() OVER whole AS n, width_bucket(since, array_agg(at) OVER whole) AS passed
+              FROM rows WINDOW whole AS (PARTITION BY %4$s ORDER BY %5$s ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING)
+        ), totals AS (
+            SELECT *, sum(value) OVER peers AS total, sum(value) OVER sorted AS upto, %6$s AS restart
+              FROM numbered WINDOW peers AS (PARTITION BY %4$s ORDER BY at), sorted AS (PARTITION BY %4$s ORDER BY %5$s)
+        ), sums AS (
+            SELECT *, COALESCE(total, 0) - COALESCE(nth_value(upto, NULLIF(GREATEST(passed, restart), 0)::int) OVER whole, 0)
+                      + CASE WHEN restart > GREATEST(passed, n) THEN COALESCE(value, 0) ELSE 0 END AS used
+              FROM totals WINDOW whole AS (PARTITION BY %4$s ORDER BY %5$s ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING)
+        )
+        SELECT key, at, u.used, maximum
+          FROM sums, LATERAL (SELECT CASE WHEN abs(used) < 1e999 THEN used WHEN used BETWEEN 0 AND 1e1999 THEN 'Infinity'
+                                          WHEN used < 0 AND mod(round(used, -1000), 1e2000) = 0 THEN '-Infinity' ELSE 'NaN' END) u (used)
+         WHERE since IS NOT NULL AND (NOT complete OR (u.used > maximum) IS NOT FALSE) ORDER BY 2, 1$sql$,
+        rows, s.event_time, narrowed, parts, CASE WHEN restarts IS NULL THEN 'at' ELSE 'at, place' END,
+        CASE WHEN restarts IS NULL THEN '0' ELSE 'COALESCE(NULLIF(max(n) FILTER (WHERE restarts) OVER peers, n), max(n) FILTER (WHERE restarts)'
+                                                 ' OVER (sorted ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING))' END);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._limit_query(risk_alert.stream, risk_alert.feature, risk_alert_internal._limits, text) IS
+    'internal: a query for the rows that exceed a limit';
+
 -- Builds the queries of check_limits(), which run with the caller's privileges.  So they must not call code that the
 -- author of a limit could have written, unless the caller has no privilege that the author lacks.  Such code is
 -- recognizable, since stored expressions qualify every name outside pg_catalog.
@@ -10,7 +86,6 @@ AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
-    key text := array_to_string(ARRAY(SELECT format('event.%I', k) FROM unnest(s.key) k), ', ');
     l risk_alert_internal._limits;
     f risk_alert.feature;
     author text;
@@ -26,20 +101,7 @@ BEGIN
                                FROM risk_alert.limits v WHERE (v.stream, v.name) = (s.name, l.name) AND EXISTS (
                                    SELECT FROM risk_alert.party_action a WHERE (a.action, a.subject, a.stream) = ('limit', l.name, s.name))),
                             l.maximum);
-        query := format(
-            E'SELECT (%s)::text, event.%I::timestamptz, w.used, l.maximum\n  FROM %s AS event,\n       LATERAL %s AS l,\n'
-            '       LATERAL (SELECT COALESCE(%s, 0)::numeric OFFSET 0) AS w (used)\n'
-            ' WHERE event.%2$I::timestamptz >= $1 AND event.%2$I::timestamptz < $2 AND l.applies\n'
-            '   AND (NOT l.complete OR (w.used > l.maximum) IS NOT FALSE)\n ORDER BY 2, 1',
-            key, s.event_time, risk_alert_internal._qualified(s.relation),
-            risk_alert_internal._with_references(
-                s, 'event', format('(%s) AND (%s) IS NOT FALSE AND (%s) IS NOT FALSE AS applies, %s AS complete, (%s)::numeric AS maximum',
-                                   l.filter, COALESCE(f.filter, 'true'), l.adds, l.complete, maximum), NULL),
-            CASE WHEN f.since LIKE 'payment in %' THEN risk_alert_internal._with_references(s, 'event', f.value, NULL)
-                 WHEN risk_alert_internal._is_joined(f) THEN risk_alert_internal._joined_feature(s, f, 'event')
-                 ELSE format('(SELECT %s FROM %s WHERE %s AND %s)', risk_alert_internal._feature_value(s, f),
-                             risk_alert_internal._qualified(s.relation), risk_alert_internal._entity_conditions(f),
-                             risk_alert_internal._feature_conditions(s, f, true)) END);
+        query := risk_alert_internal._limit_query(s, f, l, maximum);
 
         SELECT d.refobjid::regrole INTO author
           FROM pg_shdepend d JOIN pg_database b ON b.oid = d.dbid AND b.datname = current_database()
