@@ -54,6 +54,9 @@
 /* Number of rows to fetch, or of alerts to write, in one batch */
 #define BATCH 1000
 
+/* For up to this many chosen rows, a replay reads only the entities that they look up */
+#define FEW_ROWS 1000
+
 /* How far a subscription may lag during a review.  An idle subscription also appears to lag. */
 #define FEED_SLACK (5 * USECS_PER_MINUTE)
 
@@ -91,6 +94,7 @@ static void await_worker(const RaRuleSet *rs);
 static void read_rows(Rescan *rescan, RowCallback callback);
 static void choose_row(Rescan *rescan, RaRow *row);
 static void review_row(Rescan *rescan, RaRow *row);
+static bool is_chosen(const RaRow *row, void *arg);
 static void take_replayed(const RaRow *row, const RaScore *score, void *arg);
 static void take_score(Rescan *rescan, const RaRow *row, const RaScore *score);
 static void warn_of_changed_lists(const Rescan *rescan);
@@ -206,7 +210,10 @@ score_rows(void *arg)
 									 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 		history->from = PG_INT64_MAX;
 		history->to = PG_INT64_MIN;
+		history->wants = is_chosen;
 		read_rows(rescan, choose_row);
+		if (list_length(history->few) > FEW_ROWS)
+			history->few = NIL;
 	}
 	history->inputs = ra_inputs_of_rules(&history->rs, true);
 	history->waited = take_replayed;
@@ -454,6 +461,15 @@ choose_row(Rescan *rescan, RaRow *row)
 	(void) hash_search(rescan->chosen, &hash, HASH_ENTER, NULL);
 	rescan->history.from = Min(rescan->history.from, row->time);
 	rescan->history.to = Max(rescan->history.to, row->time + 1);
+	if (list_length(rescan->history.few) <= FEW_ROWS)
+	{
+		MemoryContext caller = MemoryContextSwitchTo(rescan->history.rs->fs.cxt);
+		RaRow	   *copy = palloc(sizeof(RaRow));
+
+		*copy = ra_copy_row(&rescan->history.rs->fs, row);
+		rescan->history.few = lappend(rescan->history.few, copy);
+		MemoryContextSwitchTo(caller);
+	}
 }
 
 /* Score a row as of the time of the review, unless the row's event time is later */
@@ -473,15 +489,22 @@ review_row(Rescan *rescan, RaRow *row)
 	ra_settings_leave(level);
 }
 
-/* Replay callback: pass the score to take_score(), if the row is chosen and the rule's wait has surely passed */
-static void
-take_replayed(const RaRow *row, const RaScore *score, void *arg)
+/* Replay callback: has choose_row() seen the row? */
+static bool
+is_chosen(const RaRow *row, void *arg)
 {
 	Rescan	   *rescan = arg;
 	uint64		hash = row_hash(&rescan->history.rs->fs, *row);
 
-	if (rescan->chosen != NULL && hash_search(rescan->chosen, &hash, HASH_FIND, NULL) == NULL)
-		return;
+	return hash_search(rescan->chosen, &hash, HASH_FIND, NULL) != NULL;
+}
+
+/* Replay callback: pass the score to take_score(), if the rule's wait has surely passed */
+static void
+take_replayed(const RaRow *row, const RaScore *score, void *arg)
+{
+	Rescan	   *rescan = arg;
+
 	if (score->wait > 0 && row->time + score->wait > rescan->complete)
 		return;
 	rescan->counters.scored += score->wait == 0;

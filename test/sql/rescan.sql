@@ -137,6 +137,34 @@ SET ROLE regress_rs_admin;
 SELECT raised FROM risk_alert.rescan('rs_missed');
 RESET ROLE;
 
+-- claim: a filter has only its rows scored and only their entities read, and gives the alerts of a whole rescan
+CREATE TABLE rs_all (id int PRIMARY KEY, card int, payee int, shop varchar(9), amount numeric, at timestamptz);
+INSERT INTO rs_all SELECT n, n % 200, n * 7 % 200, NULLIF('s' || n % 199, 's7'), n, timestamptz '2020-01-01' + n / 2 * interval '1 min'
+  FROM generate_series(1, 2000) n;
+CREATE TABLE rs_few (LIKE rs_all INCLUDING ALL);
+INSERT INTO rs_few TABLE rs_all;
+CREATE FUNCTION rs_rule(numeric) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN true; END';
+CREATE FUNCTION rs_measure(numeric) RETURNS numeric LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN $1; END';
+SELECT FROM unnest('{rs_all,rs_few}'::text[]) s, risk_alert.watch(s::regclass, 'at', suppress => '0') w,
+       risk_alert.create_feature(s, 'spent', 'card', 'sum(public.rs_measure(amount))', '1 day') a,
+       risk_alert.create_feature(s, 'sales', 'shop', 'sum(amount)', '1 day') b,
+       risk_alert.create_feature(s, 'payee_spent', 'card', 'max(amount)', '1 day', lookup => 'payee') c,
+       risk_alert.create_rule(s, 'each', 'public.rs_rule(amount) OR spent + sales + payee_spent > 0', points => 60) r;
+SET track_functions = pl;
+BEGIN;
+SELECT scored FROM risk_alert.rescan('rs_few', 'card = 7');
+SELECT pg_stat_get_xact_function_calls('rs_rule'::regproc) < 30 AS scored_few,
+       pg_stat_get_xact_function_calls('rs_measure'::regproc) < 500 AS read_few;
+COMMIT;
+RESET track_functions;
+SELECT scored FROM risk_alert.rescan('rs_all');
+SELECT count(*), count(*) FILTER (WHERE f.features = a.features AND a.features ?& '{spent,sales,payee_spent}') AS same
+  FROM risk_alert.alerts f JOIN risk_alert.alerts a USING (event_key) WHERE (f.stream, a.stream) = ('rs_few', 'rs_all');
+SELECT count(risk_alert.unwatch(s)) FROM unnest('{rs_all,rs_few}'::text[]) s;
+DELETE FROM risk_alert.alert WHERE stream IN ('rs_all', 'rs_few');
+DROP TABLE rs_all, rs_few;
+DROP FUNCTION rs_rule, rs_measure;
+
 DROP VIEW rs_alerts;
 SELECT FROM risk_alert.unwatch('rs_customers');
 SELECT count(risk_alert.unwatch(s)) FROM unnest('{rs_live,rs_missed}'::text[]) s;

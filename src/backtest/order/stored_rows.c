@@ -17,6 +17,7 @@
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/tuplestore.h"
@@ -90,6 +91,9 @@ typedef struct Condition
 static Condition time_condition(const RaFeatureSet *fs, int64 first, int64 end, int more);
 static void append_match(Condition *where, const RaFeatureSet *fs, const RaColumns *columns,
 						 const RaRow *row, const RaColumns *given);
+static void append_wanted(Condition *where, RaFeatureSet *fs, const List *wanted);
+static void append_any(Condition *where, const RaFeatureSet *fs, AttrNumber column,
+					   const List *rows, AttrNumber given);
 static RaStoredRows *open_rows(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *extra,
 							   const Condition *where);
 static void append_gathered(StringInfo sql, RaStoredRows *rows, const Bitmapset *extra,
@@ -107,10 +111,12 @@ static int	compare_ranks(const void *a, const void *b);
 
 RaStoredRows *
 ra_stored_rows_open(RaFeatureSet *fs, RaArrivals *arrivals, const Bitmapset *extra, int64 first,
-					int64 end)
+					int64 end, const List *wanted)
 {
-	Condition	where = time_condition(fs, first, end, 0);
+	Condition	where = time_condition(fs, first, end, 1 + fs->nlookups);
 
+	if (wanted != NIL)
+		append_wanted(&where, fs, wanted);
 	return open_rows(fs, arrivals, extra, &where);
 }
 
@@ -178,6 +184,53 @@ append_match(Condition *where, const RaFeatureSet *fs, const RaColumns *columns,
 		appendStringInfo(&where->sql, "t.%s %s $%d", quote_identifier(columns->names[i]),
 						 ra_equality_operator(columns->types[i]), where->n);
 	}
+}
+
+/*
+ * Restrict the condition to the wanted rows and the entities that they look up.  All rows with the
+ * event time of one of these remain too, since the result of order_ties() depends on them.
+ */
+static void
+append_wanted(Condition *where, RaFeatureSet *fs, const List *wanted)
+{
+	const char *time = quote_identifier(get_attname(fs->relid, fs->time_attno, false));
+
+	appendStringInfo(&where->sql, " AND t.%s IN (SELECT t.%s FROM %s WHERE %s AND (", time, time,
+					 ra_table_sql(fs, RA_OWN_GROUP, RA_ANY_SHARD), pstrdup(where->sql.data));
+	append_any(where, fs, fs->time_attno, wanted, fs->time_attno);
+	for (const RaLookup *lookup = fs->lookups; lookup < fs->lookups + fs->nlookups; lookup++)
+	{
+		if (fs->entities[lookup->entity].source != NULL)
+			continue;
+		appendStringInfoString(&where->sql, " OR ");
+		append_any(where, fs, fs->entities[lookup->entity].columns.attnos[0], wanted,
+				   lookup->columns.attnos[0]);
+	}
+	appendStringInfoString(&where->sql, "))");
+}
+
+/* Append the condition that a column equals the "given" column of one of the RaRows */
+static void
+append_any(Condition *where, const RaFeatureSet *fs, AttrNumber column, const List *rows,
+		   AttrNumber given)
+{
+	Oid			type = getBaseType(get_atttype(fs->relid, given));
+	ArrayBuildState *values = initArrayResult(type, CurrentMemoryContext, false);
+	ListCell   *lc;
+
+	foreach(lc, rows)
+	{
+		bool		isnull;
+		Datum		value = ra_row_value(fs, lfirst(lc), given, &isnull);
+
+		if (!isnull)
+			(void) accumArrayResult(values, value, false, type, CurrentMemoryContext);
+	}
+	where->types[where->n] = get_array_type(type);
+	where->values[where->n++] = makeArrayResult(values, CurrentMemoryContext);
+	appendStringInfo(&where->sql, "t.%s %s ANY ($%d)",
+					 quote_identifier(get_attname(fs->relid, column, false)),
+					 ra_equality_operator(type), where->n);
 }
 
 static RaStoredRows *

@@ -35,10 +35,12 @@ typedef struct RaStoredRow
 /*
  * Begin reading the rows with first <= event time < end.  The captured columns are read, and also
  * those in "extra".  If "arrivals" is NULL, every row gets the kind RA_ARRIVAL_HISTORY.  The caller
- * must be connected to SPI.
+ * must be connected to SPI.  If "wanted" lists some RaRows, rows of entities that these do not look
+ * up may be left out; entities and lookups must then be plain columns.
  */
 extern RaStoredRows *ra_stored_rows_open(RaFeatureSet *fs, RaArrivals *arrivals,
-										 const Bitmapset *extra, int64 first, int64 end);
+										 const Bitmapset *extra, int64 first, int64 end,
+										 const List *wanted);
 
 /*
  * Like ra_stored_rows_open(), but read only the given stored row and the rows with the same event

@@ -246,7 +246,7 @@ replay_kept(Replay *replay, MemoryContext row_cxt)
 	bool		reads_earlier = ra_doubts_restore(&replay->doubts, linitial(findings));
 	RaStoredRows *reader = ra_stored_rows_open(replay->fs, replay->arrivals, history->columns,
 											   reads_earlier ? replay->doubts.first : history->from,
-											   history->to);
+											   history->to, NIL);
 
 	replay->rows = reader;
 	if (ra_unseen_needs_updates(&replay->unseen))
@@ -315,7 +315,8 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 				ra_past_features_next(replay->features, &rows[i], &now);
 			else
 				advance_kept(replay);
-			if (now.time >= replay->history->from)
+			if (now.time >= replay->history->from &&
+				(replay->history->wants == NULL || replay->history->wants(&now, replay->arg)))
 				score_row(replay, &now);
 		}
 	}

@@ -35,6 +35,10 @@ typedef struct RaHistory
 	 */
 	RaReplayed	waited;
 
+	/* Optional callback that says whether to score a row.  Other rows only enter the windows. */
+	bool		(*wants) (const RaRow *row, void *arg);
+	List	   *few;			/* copies of the RaRows that it wants, if they are few; else NIL */
+
 	bool		all_features;	/* true if the callbacks read all features, not only those of "inputs" */
 
 	/*

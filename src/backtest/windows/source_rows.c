@@ -86,7 +86,7 @@ open_scan(const RaWindowJob *job, RaSourceWindows *sources, RaFeatureSet *source
 	if (scan->targets == NIL)
 		return NULL;
 	scan->reader = ra_stored_rows_open(source, ra_source_arrivals(sources, source), NULL, from,
-									   job->to);
+									   job->to, NIL);
 	return scan;
 }
 

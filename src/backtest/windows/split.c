@@ -25,7 +25,9 @@
 #include "backtest/windows/source_rows.h"
 #include "backtest/windows/split.h"
 #include "capture/xidset.h"
+#include "features/compute/last.h"
 #include "features/define/computed.h"
+#include "features/define/placement.h"
 #include "features/eval/trial.h"
 #include "features/load/refused_rows.h"
 #include "features/overlay/xact_cache.h"
@@ -86,6 +88,7 @@ static void add_target(Splitter *splitter, int index, RaSieve *sieve);
 static bool reads_columns(const RaFeatureSet *fs, const RaColumns *columns, const Bitmapset *read);
 static AttrNumber find_serial(const RaFeatureSet *fs);
 static void open_rows(Splitter *splitter);
+static bool can_narrow(const RaFeatureSet *fs, const RaUnseen *unseen);
 static Size split_portion(Splitter *splitter, const RaStoredRow *rows, Size n);
 static Size split_rows(Splitter *splitter, const RaStoredRow *rows, Size n);
 static void split_row(Splitter *splitter, const RaStoredRow *stored);
@@ -254,9 +257,30 @@ open_rows(Splitter *splitter)
 	if (splitter->reader != NULL)
 		splitter->refused = ra_refused_rows_next(splitter->reader, &unused);
 	splitter->split.reader = ra_stored_rows_open(fs, doubts->arrivals, doubts->history->columns,
-												 doubts->first, end);
+												 doubts->first, end,
+												 can_narrow(fs, doubts->unseen) ?
+												 doubts->history->few : NIL);
 	if (ra_unseen_needs_updates(doubts->unseen))
 		ra_stored_rows_find_updates(splitter->split.reader);
+}
+
+/* Do the features of a row read only rows of this node that share a stored value with it? */
+static bool
+can_narrow(const RaFeatureSet *fs, const RaUnseen *unseen)
+{
+	for (const RaLookup *lookup = fs->lookups; lookup < fs->lookups + fs->nlookups; lookup++)
+	{
+		const RaEntity *entity = &fs->entities[lookup->entity];
+
+		if (entity->source == NULL &&
+			(entity->columns.computed || lookup->columns.computed || entity->hops != NULL ||
+			 ra_lookup_has_nested(fs, lookup) ||
+			 bms_is_member(entity->columns.attnos[0], unseen->updated.columns) ||
+			 bms_is_member(lookup->columns.attnos[0], unseen->updated.columns) ||
+			 !OidIsValid(get_array_type(getBaseType(lookup->columns.types[0])))))
+			return false;
+	}
+	return !ra_is_spread(fs);
 }
 
 /* Call split_rows() in a subtransaction (RaTrial), and return the number of stored rows done */
