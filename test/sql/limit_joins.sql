@@ -40,6 +40,28 @@ SELECT pay(1, 600), pay(3, 401), pay(3, 400), pay(2, 1000), pay(5, 1000);
 SELECT sum(seq_tup_read + idx_tup_fetch) - :before < 500 FROM pg_stat_xact_user_tables WHERE schemaname = 'joins';
 COMMIT;
 
+-- claim: the rows of all accounts count, once each, however many they are, and while indexes come and go
+CREATE TABLE owned (id int, since timestamptz, owner varchar(9), PRIMARY KEY (id, since));
+CREATE INDEX owned_owner ON owned (owner);
+INSERT INTO owned SELECT n, s, 'o' || n / 2 FROM generate_series(0, 11) n, unnest('{2001-01-01,2002-01-01}'::timestamptz[]) s;
+CREATE TABLE lo (id serial PRIMARY KEY, account bigint, amount int, at timestamptz NOT NULL DEFAULT now());
+CREATE INDEX lo_account ON lo (account, at);
+INSERT INTO lo (account, amount, at) SELECT a, 1, now() - n * interval '2 min' - interval '1 min'
+  FROM generate_series(0, 11) a, generate_series(0, CASE WHEN a < 2 THEN 799 ELSE a END) n;
+SELECT FROM watch('lo', 'at'), create_reference('lo', 'o', 'owned', 'o.id = event.account', valid_from => 'since') r,
+            create_limit('lo', 'daily', 'o.owner', 'amount', '1 day', 2000) l;
+CREATE FUNCTION used(account int) RETURNS numeric LANGUAGE sql
+    RETURN (limit_status('lo', 'daily', jsonb_build_object('account', account))).used;
+SELECT used(0), used(2);
+DROP INDEX owned_owner;
+SELECT used(4);
+CREATE INDEX ON owned (owner);
+DROP INDEX lo_account;
+SELECT used(6);
+CREATE INDEX ON lo (account, at DESC);
+SELECT used(8);
+SELECT FROM unwatch('lo');
+
 -- claim: the entity can be given by a row's columns, or by its parts
 SELECT pay(9, 250), limit_left('lj', 'daily', '{"account": 11}'),
        limit_left('lj', 'daily', '{"lower(c.email)": "user3@example.com", "a.currency": "USD"}'),

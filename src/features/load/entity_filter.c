@@ -85,6 +85,7 @@ narrow_by_reference(RaEntityFilter *filter, RaFeatureSet *fs, const RaColumns *c
 		return;
 	first = ra_reference_first(fs, trace->reference);
 	filter->link = first->shape.event_attno;
+	filter->link_operator = first->shape.event_operator;
 	filter->link_values = ra_trace_keys(fs, trace, arrays, snapshot);
 	add_condition(filter, quote_qualified_identifier("t", get_attname(fs->relid, filter->link, false)),
 				  ra_operator_text(first->shape.event_operator), filter->link_values);

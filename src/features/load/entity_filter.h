@@ -21,6 +21,7 @@ typedef struct RaEntityFilter
 	Datum	   *args;
 
 	AttrNumber	link;			/* column by which a reference leads to the entities, or 0 */
+	Oid			link_operator;	/* compares "link" with those values */
 	Datum		link_values;	/* array of the values of "link" that may lead to the entities */
 	HTAB	   *wanted;			/* the wanted entities, keyed by their hash */
 } RaEntityFilter;

@@ -7,9 +7,9 @@
  * rows, which an index-only scan can serve (covering.c).  Refused rows come from another table
  * (refused_rows.c) and are merged in.
  *
- * A query reads the rest: entities that are computed or have no index, virtual generated columns,
- * and everything in a SERIALIZABLE transaction.  When a batch misses many windows, one query reads
- * many entities.
+ * A query reads the rest: entities without an index, computed ones that scan_linked() cannot read,
+ * virtual generated columns, and everything in a SERIALIZABLE transaction.  When a batch misses many
+ * windows, one query reads many entities.
  *
  * If other nodes may have rows of the entities, a query runs there too (ra_gather_hook).
  *
@@ -105,6 +105,7 @@ typedef struct EntityScans
 {
 	RaScanPlan *plan;			/* plan of the index scans; NULL until it is needed */
 	int		   *positions;		/* column positions for this plan; see RaTableRows.positions */
+	AttrNumber	link;			/* the RaEntityFilter.link of this plan; statistics may change it */
 	bool		on_disk;		/* true if the latest read had to wait for storage */
 } EntityScans;
 
@@ -201,7 +202,9 @@ static List *plan_cache = NIL;	/* list of RebuildPlans, in TopMemoryContext */
 static RaTableRows *open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds,
 							  int64 upper, Snapshot snapshot, bool narrow, bool skips);
 static bool open_scans(RaTableRows *rows, const RaRebuild *rebuilds, int64 lower, int64 upper);
+static bool scan_linked(RaTableRows *rows, const RaRebuild *rebuilds, int64 lower, int64 upper);
 static EntityScans *plan_scans(const RaTableRows *rows);
+static Node *column_var(const RaFeatureSet *fs, AttrNumber attno);
 static RaScanCondition *make_condition(const RaFeatureSet *fs, AttrNumber attno,
 									   StrategyNumber strategy);
 static void fetch_from_scans(RaTableRows *rows);
@@ -329,8 +332,11 @@ open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int
 		else
 		{
 			connect_reader(rows);
-			rows->portal = open_query(rows, n, rebuilds, lower, upper);
-			read_portion(rows);
+			if (!scan_linked(rows, rebuilds, lower, upper))
+			{
+				rows->portal = open_query(rows, n, rebuilds, lower, upper);
+				read_portion(rows);
+			}
 		}
 	}
 	if (lower != PG_INT64_MAX && entity->counts != RA_COUNTS_STORED)
@@ -779,6 +785,53 @@ open_scans(RaTableRows *rows, const RaRebuild *rebuilds, int64 lower, int64 uppe
 	return false;
 }
 
+/*
+ * Read all rows of entities that a reference leads to, such as the transfers of an owner's accounts,
+ * with one index scan.  They come in no order, so this gives up if they exceed a portion.  Returns
+ * false if a query is needed.
+ */
+static bool
+scan_linked(RaTableRows *rows, const RaRebuild *rebuilds, int64 lower, int64 upper)
+{
+	RaFeatureSet *fs = rows->fs;
+	const RaScannedRow *row = NULL;
+	RaIndexScan *scan;
+	Reader		reader;
+
+	if (!rows->entity->columns.computed || ra_is_spread(fs) || ra_shard_count(fs) > 0)
+		return false;
+	rows->filter = ra_entity_filter(fs, rows->entity, rows->nentities, rebuilds, rows->snapshot, 2);
+	if (rows->filter->link == 0)
+		return false;
+	ra_owner_check(fs);
+	begin_reading(fs, plans_get(fs), &reader);
+	scan = ra_scan_begin(plan_scans(rows)->plan, fs->relid,
+						 (Datum[]) {rows->filter->link_values, ra_time_datum(fs, lower),
+						 ra_time_datum(fs, upper)}, rows->snapshot, RA_ALL_VERSIONS);
+	begin_receiving(&rows->receiver, CMD_SELECT, NULL);
+	while (scan != NULL && (row = ra_scan_next(scan)) != NULL && rows->nstored < PORTION)
+	{
+		StoredRow  *stored = add_stored(rows);
+
+		stored->version = row->version;
+		copy_values(rows, &stored->row, row->values, row->nulls, NULL, rows->spare_cxt);
+	}
+	if (scan != NULL)
+		ra_scan_end(scan);
+	end_receiving(&rows->receiver);
+	end_reading(&reader);
+	if (scan == NULL || row != NULL)
+	{
+		rows->nstored = rows->received = rows->accessed = 0;
+		return false;
+	}
+	identify_rows(rows, 0);
+	rows->nready = rows->nstored;
+	qsort(rows->stored, rows->nstored, sizeof(StoredRow), compare_entities);
+	order_ties(rows);
+	return true;
+}
+
 /* Return how the reader's entity is scanned, and plan that first if necessary */
 static EntityScans *
 plan_scans(const RaTableRows *rows)
@@ -786,14 +839,17 @@ plan_scans(const RaTableRows *rows)
 	RaFeatureSet *fs = rows->fs;
 	const RaEntity *entity = rows->entity;
 	EntityScans *how = &plans_get(fs)->scans[2 * (entity - fs->entities) + rows->narrow];
+	AttrNumber	link = rows->filter != NULL ? rows->filter->link : 0;
 	List	   *conditions = NIL;
 	Bitmapset  *columns = NULL;
 	MemoryContext caller;
 
-	if (how->plan != NULL)
+	if (how->plan != NULL && how->link == link)
 		return how;
 	caller = MemoryContextSwitchTo(fs->cxt);
-	for (int i = 0; i < entity->columns.n; i++)
+	if (link != 0)
+		conditions = list_make1(ra_scan_any(column_var(fs, link), rows->filter->link_operator));
+	for (int i = 0; i < entity->columns.n && link == 0; i++)
 		conditions = lappend(conditions,
 							 make_condition(fs, entity->columns.attnos[i], BTEqualStrategyNumber));
 	conditions = lappend(conditions, make_condition(fs, fs->time_attno, BTGreaterStrategyNumber));
@@ -805,9 +861,18 @@ plan_scans(const RaTableRows *rows)
 	}
 	for (int i = 0; i < fs->ncaptured && !rows->narrow; i++)
 		columns = bms_add_member(columns, fs->captured[i]);
-	how->plan = ra_scan_plan(fs->relid, conditions, columns, fs->time_attno, false);
+	how->plan = ra_scan_plan(fs->relid, conditions, columns, link == 0 ? fs->time_attno : 0, false);
+	how->link = link;
 	MemoryContextSwitchTo(caller);
 	return how;
+}
+
+static Node *
+column_var(const RaFeatureSet *fs, AttrNumber attno)
+{
+	Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, attno - 1);
+
+	return (Node *) makeVar(1, attno, att->atttypid, att->atttypmod, att->attcollation, 0);
 }
 
 /* Make a condition that compares a column with a value of its own type */
@@ -817,8 +882,7 @@ make_condition(const RaFeatureSet *fs, AttrNumber attno, StrategyNumber strategy
 	Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, attno - 1);
 	TypeCacheEntry *type = lookup_type_cache(att->atttypid, TYPECACHE_BTREE_OPFAMILY);
 
-	return ra_scan_condition((Node *) makeVar(1, attno, att->atttypid, att->atttypmod,
-											  att->attcollation, 0),
+	return ra_scan_condition(column_var(fs, attno),
 							 get_opfamily_member(type->btree_opf, type->btree_opintype,
 												 type->btree_opintype, (int16) strategy),
 							 att->attcollation, att->atttypid, RA_SCAN_REQUIRED);
@@ -1701,7 +1765,8 @@ open_computed(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 {
 	RaFeatureSet *fs = rows->fs;
 	const char *time = quote_identifier(get_attname(fs->relid, fs->time_attno, false));
-	RaEntityFilter *filter = ra_entity_filter(fs, rows->entity, n, rebuilds, rows->snapshot, 2);
+	RaEntityFilter *filter = rows->filter != NULL && rows->series.rebuilds == NULL ? rows->filter :
+		ra_entity_filter(fs, rows->entity, n, rebuilds, rows->snapshot, 2);
 	RaTableQuery query = {.nargs = filter->nargs, .types = filter->types, .args = filter->args,
 	.shard = common_shard(fs, rows->entity, n, rebuilds)};
 	int			level = NewGUCNestLevel();

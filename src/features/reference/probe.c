@@ -71,6 +71,8 @@ typedef struct RaProbe
 	int			lower_place;	/* index of that condition in "conditions" */
 	RaScanPlan *backward;		/* plan of the backward scan on the lower bound; NULL until needed */
 	bool		too_wide;		/* true if a scan has returned more than MAX_ROWS rows */
+	List	   *traced;			/* the expressions that ra_probe_keys() has been given */
+	List	   *traced_plans;	/* for each of them, an RaScanPlan */
 	MemoryContext cxt;			/* holds the latest scan and its result */
 } RaProbe;
 
@@ -252,6 +254,49 @@ ra_probe_find(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow **r
 	ra_settings_leave(level);
 	MemoryContextSwitchTo(caller);
 	return found;
+}
+
+bool
+ra_probe_keys(const RaReference *reference, Node *expr, Datum array, ArrayBuildState *keys)
+{
+	RaProbe    *probe = reference->probe;
+	Oid			type = getBaseType(exprType(expr));
+	int64		pages;
+	const RaScannedRow *row;
+	RaIndexScan *scan;
+	int			i = 0;
+
+	if (probe == NULL || reference->row_conditions != NIL || !may_read_directly(reference) ||
+		ARR_ELEMTYPE(DatumGetArrayTypeP(array)) != type)
+		return false;
+	while (i < list_length(probe->traced) && !equal(list_nth(probe->traced, i), expr))
+		i++;
+	if (i == list_length(probe->traced))
+	{
+		MemoryContext caller = MemoryContextSwitchTo(GetMemoryChunkContext(probe));
+		RaScanCondition *condition = ra_scan_any(copyObject(expr),
+												 lookup_type_cache(type, TYPECACHE_EQ_OPR)->eq_opr);
+
+		probe->traced_plans = lappend(list_truncate(probe->traced_plans, i),
+									  ra_scan_plan(reference->relid, list_make1(condition),
+												   bms_make_singleton(reference->shape.key_attno),
+												   0, false));
+		probe->traced = lappend(probe->traced, copyObject(expr));
+		MemoryContextSwitchTo(caller);
+	}
+	scan = ra_scan_begin(list_nth(probe->traced_plans, i), ra_table_storage(reference->relid),
+						 &array, GetActiveSnapshot(), RA_NO_VERSIONS);
+	if (scan == NULL)
+		return false;
+	pages = ra_pages_accessed();
+	while ((row = ra_scan_next(scan)) != NULL)
+	{
+		if (!row->nulls[0])
+			(void) accumArrayResult(keys, row->values[0], false, keys->element_type, keys->mcontext);
+	}
+	ra_scan_end(scan);
+	ra_check_read("reference ", reference->name, 0, ra_pages_accessed() - pages);
+	return true;
 }
 
 /* May the reference's owner read all rows and columns of its table? */

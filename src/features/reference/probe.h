@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "utils/array.h"
+
 #include "features/reference/reference.h"
 
 /* Set reference->probe from its shape, in the current memory context, as the match's role */
@@ -24,6 +26,13 @@ extern void ra_probe_forget(RaReference *reference);
  * Returns false if a query has to find it.  The caller has become the reference's owner.
  */
 extern bool ra_probe_find(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow **row);
+
+/*
+ * Add the keys of the rows whose expression equals an element of the array, by the active snapshot.
+ * Returns false if a query has to find them.  The caller has become the reference's owner.
+ */
+extern bool ra_probe_keys(const RaReference *reference, Node *expr, Datum array,
+						  ArrayBuildState *keys);
 
 /* Would a B-tree of the table serve the match, if its ranges were known not to be nested? */
 extern bool ra_probe_can_step_back(const RaReference *reference);

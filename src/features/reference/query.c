@@ -140,6 +140,8 @@ static void append_inputs(StringInfo sql, const RaFeatureSet *fs, const RaRefere
 static void append_select(StringInfo sql, const RaReference *reference, const char *more);
 static char *table_sql(const RaReference *reference);
 static bool take_row(TupleTableSlot *slot, void *arg);
+static void query_keys(const RaReference *reference, List *exprs, const Datum *arrays,
+					   ArrayBuildState *keys);
 static bool take_key(TupleTableSlot *slot, void *arg);
 static SPIPlanPtr prepare(const char *sql, int nargs, Oid *types, int options);
 static int64 run(SPIPlanPtr plan, Form form, ParamListInfo params, RaReferenceReceiver receive,
@@ -623,13 +625,29 @@ ra_reference_keys(const RaReference *reference, List *exprs, const Datum *arrays
 {
 	Form_pg_attribute key = TupleDescAttr(reference->desc, reference->shape.key_attno - 1);
 	ArrayBuildState *keys = initArrayResult(getBaseType(key->atttypid), CurrentMemoryContext, false);
+	int			level = ra_settings_enter();
+	RaIdentity	caller;
+
+	PushActiveSnapshot(ra_snapshot_for_table(reference->relid, snapshot));
+	ra_owner_become(reference->owner, &caller);
+	if (list_length(exprs) > 1 || !ra_probe_keys(reference, linitial(exprs), arrays[0], keys))
+		query_keys(reference, exprs, arrays, keys);
+	ra_unbecome(&caller);
+	PopActiveSnapshot();
+	ra_settings_leave(level);
+	return makeArrayResult(keys, CurrentMemoryContext);
+}
+
+/* Find the keys for ra_reference_keys() with a query */
+static void
+query_keys(const RaReference *reference, List *exprs, const Datum *arrays, ArrayBuildState *keys)
+{
+	Form_pg_attribute key = TupleDescAttr(reference->desc, reference->shape.key_attno - 1);
 	int			n = list_length(exprs);
 	ParamListInfo params = makeParamList(n);
 	Oid		   *types = palloc(n * sizeof(Oid));
-	int			level = ra_settings_enter();
 	char	   *sql = psprintf("SELECT %s FROM %s WHERE true", quote_identifier(NameStr(key->attname)),
 							   table_sql(reference));
-	RaIdentity	caller;
 	ListCell   *lc;
 
 	for (int i = 0; i < n; i++)
@@ -646,16 +664,10 @@ ra_reference_keys(const RaReference *reference, List *exprs, const Datum *arrays
 	/* no other row can match, and an index may have only these */
 	foreach(lc, reference->row_conditions)
 		sql = psprintf("%s AND (%s)", sql, ra_reference_sql(reference, lfirst(lc), true));
-	PushActiveSnapshot(ra_snapshot_for_table(reference->relid, snapshot));
 	SPI_connect();
-	ra_owner_become(reference->owner, &caller);
 	ra_check_read("reference ", reference->name, 0,
 				  run(prepare(sql, n, types, 0), SORTED, params, take_key, keys));
-	ra_unbecome(&caller);
 	SPI_finish();
-	PopActiveSnapshot();
-	ra_settings_leave(level);
-	return makeArrayResult(keys, CurrentMemoryContext);
 }
 
 const RaReference *

@@ -24,6 +24,7 @@
 #include "access/visibilitymap.h"
 #include "access/xact.h"
 #include "catalog/pg_am.h"
+#include "catalog/pg_type.h"
 #include "lib/binaryheap.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
@@ -154,6 +155,16 @@ ra_scan_condition(Node *operand, Oid opno, Oid collation, Oid type, RaScanNeed n
 
 	*condition = (RaScanCondition) {ra_uncast(operand), opno, collation, need,
 	.is_varlena = get_typlen(type) == -1};
+	return condition;
+}
+
+RaScanCondition *
+ra_scan_any(Node *operand, Oid opno)
+{
+	RaScanCondition *condition = ra_scan_condition(operand, opno, exprCollation(operand),
+												   ANYARRAYOID, RA_SCAN_REQUIRED);
+
+	condition->any = true;
 	return condition;
 }
 
@@ -373,7 +384,8 @@ examine_index(const RaScanPlan *plan, const List *operands, Relation table, Rela
 
 /*
  * Add a key for each condition that a column of an index can test.  "expression" is NULL if that is
- * a column of the table.  Returns true if one of them is a B-tree's equality with one value.
+ * a column of the table.  Returns true if one of them is a B-tree's equality with one value, or
+ * with a required array in a scan without order.
  */
 static bool
 add_keys(const RaScanPlan *plan, const List *operands, Relation index, int column,
@@ -402,7 +414,8 @@ add_keys(const RaScanPlan *plan, const List *operands, Relation index, int colum
 		choice->keys[choice->nkeys++] = (Key) {(int16) i, (AttrNumber) (column + 1),
 		(StrategyNumber) strategy, right, get_opcode(condition->opno)};
 		has_equality |= index->rd_rel->relam == BTREE_AM_OID &&
-			strategy == BTEqualStrategyNumber && !condition->any;
+			strategy == BTEqualStrategyNumber &&
+			(!condition->any || (condition->need == RA_SCAN_REQUIRED && plan->order < 0));
 	}
 	return has_equality;
 }

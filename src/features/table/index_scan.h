@@ -72,6 +72,9 @@ ra_uncast(Node *node)
 extern RaScanCondition *ra_scan_condition(Node *operand, Oid opno, Oid collation, Oid type,
 										  RaScanNeed need);
 
+/* Likewise, the required condition "operand opno ANY (array)", in the operand's collation */
+extern RaScanCondition *ra_scan_any(Node *operand, Oid opno);
+
 /*
  * Describe the scans that a caller is going to make, in the current memory context, in which the
  * arguments must be too.  Unless "order" is 0, it is one of the columns, and has a condition;
