@@ -109,11 +109,14 @@ static List *postponed;			/* drafts that are written after the others */
 static int	write_drafts(bool search, bool notify);
 static void drop_duplicates(void);
 static bool is_worse(const Draft *draft, const Draft *other);
-static bool nothing_to_find(void);
+static bool look_up_directly(bool may_fold);
 static Relation open_index(const char *name, int nkeys);
 static void index_key(ScanKey key, Relation index, int n, StrategyNumber strategy,
 					  RegProcedure function, Datum value);
-static bool finds(Relation table, Relation index, Snapshot snapshot, ScanKey keys, int nkeys);
+static bool finds(Relation table, Relation index, Snapshot snapshot, ScanKey keys, int nkeys,
+				  Draft *folding);
+static bool take_open_alert(Draft *draft, Relation alerts, Snapshot snapshot, TupleTableSlot *slot);
+static Datum column_of(HeapTuple tuple, TupleDesc desc, const char *name);
 static void look_up_pairs(void);
 static void look_up(void);
 static void take_back_revised(void);
@@ -278,7 +281,7 @@ ra_alert_write(bool notify)
 	int			written;
 
 	ra_alerts_respell(drafts, ndrafts);
-	written = ndrafts > 0 ? write_drafts(!nothing_to_find(), notify) : 0;
+	written = ndrafts > 0 ? write_drafts(!look_up_directly(true), notify) : 0;
 	while (postponed != NIL)
 	{
 		for (ndrafts = 0; ndrafts < list_length(postponed); ndrafts++)
@@ -293,7 +296,7 @@ bool
 ra_alert_write_if_new(void)
 {
 	ra_alerts_respell(drafts, ndrafts);
-	return nothing_to_find() && write_drafts(false, false) > 0;
+	return look_up_directly(false) && write_drafts(false, false) > 0;
 }
 
 /* Write the drafts.  "search" says that their events or open alerts for them may exist. */
@@ -406,14 +409,15 @@ is_worse(const Draft *draft, const Draft *other)
 }
 
 /*
- * Most events that alert are new, and no open alert takes them in.  Two look-ups in indexes tell,
- * in less time than the statement below takes to start.  If anything is there, it is asked.
+ * Settle the usual cases with two index look-ups, which take less time than the statement in
+ * look_up() takes to start: the events are new and no open alert takes them in, or, with may_fold,
+ * a single event joins its entity's latest alert.  Returns false if the statement is needed.
  *
  * A scan with SnapshotSelf takes no predicate locks.  It can miss an alert that is being updated,
  * which costs a second alert.
  */
 static bool
-nothing_to_find(void)
+look_up_directly(bool may_fold)
 {
 	Relation	events;
 	Relation	alerts;
@@ -425,7 +429,7 @@ nothing_to_find(void)
 	if (ndrafts > FEW_DRAFTS)
 		return false;
 	events = table_open(ra_extension_relid("alert_event"), AccessShareLock);
-	alerts = table_open(ra_extension_relid("alert"), AccessShareLock);
+	alerts = table_open(ra_extension_relid("alert"), RowShareLock);
 	by_id = open_index("alert_event_pkey", 4);
 	by_entity = open_index("alert_fold", 4);
 	snapshot = IsolationIsSerializable() ? SnapshotSelf : RegisterSnapshot(GetLatestSnapshot());
@@ -433,7 +437,7 @@ nothing_to_find(void)
 
 	for (int i = 0; i < ndrafts && !found; i++)
 	{
-		const Draft *draft = drafts[i];
+		Draft	   *draft = drafts[i];
 		Datum		stream_id = Int32GetDatum(draft->stream_id);
 		ScanKeyData keys[5];
 
@@ -441,7 +445,7 @@ nothing_to_find(void)
 		index_key(&keys[1], by_id, 2, BTEqualStrategyNumber, F_TEXTEQ, draft->id);
 		index_key(&keys[2], by_id, 3, BTEqualStrategyNumber, F_TIMESTAMPTZ_EQ,
 				  TimestampTzGetDatum(draft->time));
-		found = finds(events, by_id, snapshot, keys, 3);
+		found = finds(events, by_id, snapshot, keys, 3, NULL);
 		if (found || draft->entity == (Datum) 0)
 			continue;
 
@@ -454,7 +458,8 @@ nothing_to_find(void)
 				  TimestampTzGetDatum(draft->fold_after));
 		index_key(&keys[4], by_entity, 4, BTLessStrategyNumber, F_TIMESTAMPTZ_LT,
 				  TimestampTzGetDatum(draft->fold_before));
-		found = finds(alerts, by_entity, snapshot, keys, 5);
+		found = finds(alerts, by_entity, snapshot, keys, 5,
+					  may_fold && ndrafts == 1 && draft->hits.pairs == (Datum) 0 ? draft : NULL);
 	}
 
 	if (snapshot != SnapshotSelf)
@@ -494,18 +499,56 @@ index_key(ScanKey key, Relation index, int n, StrategyNumber strategy, RegProced
 						   value);
 }
 
+/* Does the index have such a row?  Returns false too if the draft "folding" joins the last one. */
 static bool
-finds(Relation table, Relation index, Snapshot snapshot, ScanKey keys, int nkeys)
+finds(Relation table, Relation index, Snapshot snapshot, ScanKey keys, int nkeys, Draft *folding)
 {
 	TupleTableSlot *slot = table_slot_create(table, NULL);
 	IndexScanDesc scan = ra_index_beginscan(table, index, snapshot, nkeys, 0);
 	bool		found;
 
 	index_rescan(scan, keys, nkeys, NULL, 0);
-	found = index_getnext_slot(scan, ForwardScanDirection, slot);
+	found = index_getnext_slot(scan, BackwardScanDirection, slot) &&
+		!(folding != NULL && take_open_alert(folding, table, snapshot, slot));
 	index_endscan(scan);
 	ExecDropSingleTupleTableSlot(slot);
 	return found;
+}
+
+/*
+ * Lock the alert in the slot, and note it in the draft as look_up() would.  Returns false if it is
+ * of another entity, or if somebody has locked or changed it.
+ */
+static bool
+take_open_alert(Draft *draft, Relation alerts, Snapshot snapshot, TupleTableSlot *slot)
+{
+	MemoryContext old = MemoryContextSwitchTo(drafts_cxt);
+	HeapTuple	row = ExecCopySlotHeapTuple(slot);
+	TupleDesc	desc = RelationGetDescr(alerts);
+	TM_FailureData failure;
+
+	MemoryContextSwitchTo(old);
+	if (!datum_image_eq(column_of(row, desc, "entity"), draft->entity, false, -1) ||
+		table_tuple_lock(alerts, &row->t_self, snapshot, slot, GetCurrentCommandId(true),
+						 LockTupleNoKeyExclusive, LockWaitSkip, 0, &failure) != TM_Ok)
+		return false;
+	read_open_alert(draft, row, desc);
+	draft->open_row = row;
+	draft->open_count = (RaAlertCount) {
+		DatumGetInt64(column_of(row, desc, "events")), column_of(row, desc, "amount"),
+		DatumGetTimestampTz(column_of(row, desc, "last_event_time"))
+	};
+	return true;
+}
+
+/* Return the value of a column, or 0 if it is NULL */
+static Datum
+column_of(HeapTuple tuple, TupleDesc desc, const char *name)
+{
+	bool		isnull;
+	Datum		value = SPI_getbinval(tuple, desc, SPI_fnumber(desc, name), &isnull);
+
+	return isnull ? (Datum) 0 : value;
 }
 
 /*
@@ -718,20 +761,18 @@ take_back_revised(void)
 		ra_alerts_uncount(&left);
 }
 
-/* Copy the alert in columns 2 to 7 of a result row into the draft */
+/* Copy an alert into the draft, from the first columns of a row that have these names */
 static void
 read_open_alert(Draft *draft, HeapTuple tuple, TupleDesc desc)
 {
-	bool		isnull;
-
-	draft->open_id = DatumGetInt64(SPI_getbinval(tuple, desc, 2, &isnull));
-	draft->open_time = DatumGetTimestampTz(SPI_getbinval(tuple, desc, 3, &isnull));
+	draft->open_id = DatumGetInt64(column_of(tuple, desc, "alert_id"));
+	draft->open_time = DatumGetTimestampTz(column_of(tuple, desc, "event_time"));
 	draft->open_level = (RaAlertLevel) {
-		DatumGetInt32(SPI_getbinval(tuple, desc, 4, &isnull)),
-		(RaDecision) number_of(SPI_getbinval(tuple, desc, 5, &isnull), ra_decision_names),
-		(RaSeverity) number_of(SPI_getbinval(tuple, desc, 6, &isnull), ra_severity_names)
+		DatumGetInt32(column_of(tuple, desc, "score")),
+		(RaDecision) number_of(column_of(tuple, desc, "decision"), ra_decision_names),
+		(RaSeverity) number_of(column_of(tuple, desc, "severity"), ra_severity_names)
 	};
-	draft->open_status = SPI_getbinval(tuple, desc, 7, &isnull);
+	draft->open_status = column_of(tuple, desc, "status");
 }
 
 /*

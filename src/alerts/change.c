@@ -14,6 +14,7 @@
 #include "catalog/pg_type.h"
 #include "utils/builtins.h"
 
+#include "alerts/amount.h"
 #include "alerts/draft.h"
 #include "alerts/insert.h"
 #include "alerts/rows.h"
@@ -29,6 +30,7 @@
 	" magnitude = width_bucket(a.events + d.events, '{" LIST_AS_TEXT(MAGNITUDES) "}'::bigint[])," \
 	" last_event_time = greatest(a.last_event_time, d.last_event_time)"
 
+static bool count_directly(const RaAlertDraft *draft);
 static void count_events(const RaRows *rows);
 static void escalate(const RaRows *rows);
 static void note_escalations(RaAlertDraft *const *drafts, int ndrafts);
@@ -56,6 +58,8 @@ ra_alerts_change(RaAlertDraft *const *drafts, int ndrafts)
 			continue;
 		target->changed = true;
 		worst = target->worst;
+		if (target->escalates == NULL && worst == NULL && count_directly(drafts[i]))
+			continue;
 		if (target->escalates == NULL && worst == NULL)
 			ra_rows_add(&counted, (Datum[]) {Int64GetDatum(target->alert_id),
 						Int64GetDatum(target->events),
@@ -99,6 +103,24 @@ ra_alerts_uncount(const RaRows *rows)
 					 " FOR NO KEY UPDATE SKIP LOCKED) l"
 					 " WHERE a.alert_id = d.alert_id",
 					 SPI_OK_UPDATE);
+}
+
+/* Do what COUNT_EVENTS does without a statement, if that is possible for the draft's alert */
+static bool
+count_directly(const RaAlertDraft *draft)
+{
+	static const RaInsertColumn columns[] = {
+		{"events", INT8OID}, {"amount", NUMERICOID}, {"magnitude", INT4OID},
+		{"last_event_time", TIMESTAMPTZOID}
+	};
+	static RaInsert update = {"alert", columns, lengthof(columns), .updates = true};
+	const RaAlertCount *before = &draft->open_count;
+
+	return draft->open_row != NULL &&
+		ra_update_row(&update, draft->open_row, (Datum[]) {Int64GetDatum(before->events + 1),
+					  ra_amount_add(before->amount, draft->amount),
+					  Int32GetDatum(ra_alert_magnitude(before->events + 1)),
+					  TimestampTzGetDatum(Max(before->last_event_time, draft->time))});
 }
 
 static void

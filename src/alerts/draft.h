@@ -21,6 +21,14 @@ typedef struct RaAlertLevel
 	RaSeverity	severity;
 } RaAlertLevel;
 
+/* The columns of an alert that change with each further event */
+typedef struct RaAlertCount
+{
+	int64		events;
+	Datum		amount;
+	TimestampTz last_event_time;
+} RaAlertCount;
+
 /* An existing or new alert that receives events of the current batch */
 typedef struct RaAlertTarget
 {
@@ -81,6 +89,8 @@ struct RaAlertDraft
 	TimestampTz open_time;
 	RaAlertLevel open_level;
 	Datum		open_status;	/* status of alert open_id, as text; valid until SPI_finish() */
+	HeapTuple	open_row;		/* the row of alert open_id if no statement has found it, or NULL */
+	RaAlertCount open_count;	/* if open_row is set, what it has counted so far */
 
 	RaAlertTarget *target;		/* the alert that receives the event */
 	bool		raises;			/* true if the event creates the alert "target" */

@@ -1,6 +1,6 @@
 /*
  * insert.c
- *	  Inserts rows into the extension's tables without running a statement per batch.
+ *	  Writes rows of the extension's tables without running a statement per batch.
  *
  * Most batches that alert have a single alert, and its latency matters.  Starting and ending a
  * statement takes longer than writing the row, because index information is rebuilt and constraints
@@ -10,14 +10,17 @@
  * columns and all indexes, including those that users added.
  *
  * If users have added triggers or rewrite rules to the table, an INSERT statement is used instead.
+ * A single row is updated in the same way.
  *
  * With a statement for each batch, an alert takes a fifth longer in "bench/run latency".
  */
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "catalog/pg_trigger.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
 #include "rewrite/rewriteHandler.h"
@@ -60,10 +63,12 @@ typedef struct RaInsertState
 
 static RaInsertState *states = NULL;
 
+static void set_columns(const RaInsert *insert, const Datum *values);
 static void relation_changed(Oid relid);
 static void object_changed(int cacheid, uint32 hash);
 static RaInsertState *make_state(void);
 static void prepare_insert(const RaInsert *insert);
+static bool needs_statement(Relation rel, bool updates);
 static bool has_columns(const RaInsert *insert);
 static void prepare_columns(const RaInsert *insert);
 static void execute_statement(const RaInsert *insert);
@@ -124,14 +129,7 @@ ra_insert_row(RaInsert *insert, const Datum *values)
 
 	ExecClearTuple(slot);
 	ResetPerTupleExprContext(state->estate);
-	for (int c = 0; c < insert->ncolumns; c++)
-	{
-		int			a = state->attnos[c] - 1;
-
-		slot->tts_values[a] = values[c];
-		slot->tts_isnull[a] = values[c] == (Datum) 0 &&
-			(insert->columns[c].zero_is_null || !TupleDescAttr(slot->tts_tupleDescriptor, a)->attbyval);
-	}
+	set_columns(insert, values);
 	for (int d = 0; d < state->ndefaults; d++)
 	{
 		int			a = state->default_attnos[d] - 1;
@@ -152,9 +150,9 @@ ra_insert_end(RaInsert *insert)
 {
 	RaInsertState *state = insert->state;
 
-	if (state->by_statement)
+	if (state->by_statement && !insert->updates)
 		execute_statement(insert);
-	else
+	else if (!state->by_statement)
 	{
 		ExecClearTuple(state->slot);
 		ResetPerTupleExprContext(state->estate);
@@ -168,6 +166,47 @@ ra_insert_end(RaInsert *insert)
 	}
 	table_close(state->rel, NoLock);
 	state->rel = NULL;
+}
+
+bool
+ra_update_row(RaInsert *update, HeapTuple old, const Datum *values)
+{
+	RaInsertState *state;
+
+	ra_insert_begin(update, 1);
+	state = update->state;
+	if (!state->by_statement)
+	{
+		TupleTableSlot *slot = ExecClearTuple(state->slot);
+		TupleDesc	desc = slot->tts_tupleDescriptor;
+		TupleTableSlot *search = MakeSingleTupleTableSlot(desc, &TTSOpsHeapTuple);
+
+		heap_deform_tuple(old, desc, slot->tts_values, slot->tts_isnull);
+		set_columns(update, values);
+		ExecSimpleRelationUpdate(state->target, state->estate, NULL,
+								 ExecStoreHeapTuple(old, search, false),
+								 ExecStoreVirtualTuple(slot));
+		ExecDropSingleTupleTableSlot(search);
+	}
+	ra_insert_end(update);
+	return !state->by_statement;
+}
+
+/* Put the caller's values into the slot */
+static void
+set_columns(const RaInsert *insert, const Datum *values)
+{
+	TupleTableSlot *slot = insert->state->slot;
+
+	for (int c = 0; c < insert->ncolumns; c++)
+	{
+		int			a = insert->state->attnos[c] - 1;
+
+		slot->tts_values[a] = values[c];
+		slot->tts_isnull[a] = values[c] == (Datum) 0 &&
+			(insert->columns[c].zero_is_null ||
+			 !TupleDescAttr(slot->tts_tupleDescriptor, a)->attbyval);
+	}
 }
 
 static void
@@ -212,7 +251,6 @@ prepare_insert(const RaInsert *insert)
 {
 	RaInsertState *state = insert->state;
 	Relation	rel = state->rel;
-	const TriggerDesc *triggers = rel->trigdesc;
 	MemoryContext old;
 
 	/*
@@ -222,11 +260,7 @@ prepare_insert(const RaInsert *insert)
 	state->stale = false;
 	state->relid = RelationGetRelid(rel);
 	state->nindexes = 0;
-	state->by_statement = rel->rd_rules != NULL ||
-		(triggers != NULL &&
-		 (triggers->trig_insert_before_row || triggers->trig_insert_after_row ||
-		  triggers->trig_insert_before_statement || triggers->trig_insert_after_statement)) ||
-		!has_columns(insert);	/* last, since its lookups can free "triggers" */
+	state->by_statement = needs_statement(rel, insert->updates) || !has_columns(insert);
 	if (!state->by_statement)
 	{
 		MemoryContextReset(state->cxt);
@@ -244,6 +278,22 @@ prepare_insert(const RaInsert *insert)
 		prepare_columns(insert);
 		MemoryContextSwitchTo(old);
 	}
+}
+
+/* Has a user added something that only a statement takes care of? */
+static bool
+needs_statement(Relation rel, bool updates)
+{
+	const TriggerDesc *triggers = rel->trigdesc;
+	const TupleConstr *constraints = RelationGetDescr(rel)->constr;
+
+	for (int i = 0; triggers != NULL && i < triggers->numtriggers; i++)
+	{
+		if (triggers->triggers[i].tgtype & (updates ? TRIGGER_TYPE_UPDATE : TRIGGER_TYPE_INSERT))
+			return true;
+	}
+	return rel->rd_rules != NULL ||
+		(updates && constraints != NULL && constraints->has_generated_stored);
 }
 
 /*

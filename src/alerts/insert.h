@@ -1,11 +1,13 @@
 /*
  * insert.h
- *	  Inserts rows into the extension's tables without running a statement per batch.
+ *	  Writes rows of the extension's tables without running a statement per batch.
  */
 #ifndef RA_INSERT_H
 #define RA_INSERT_H
 
 #include "postgres.h"
+
+#include "access/htup.h"
 
 typedef struct RaInsertColumn
 {
@@ -23,6 +25,7 @@ typedef struct RaInsert
 	const char *table;			/* name of the table, in schema risk_alert */
 	const RaInsertColumn *columns;	/* the columns that the caller supplies; others get their defaults */
 	int			ncolumns;
+	bool		updates;		/* true if it is for ra_update_row() */
 	struct RaInsertState *state;
 } RaInsert;
 
@@ -30,5 +33,11 @@ typedef struct RaInsert
 extern void ra_insert_begin(RaInsert *insert, int room);
 extern void ra_insert_row(RaInsert *insert, const Datum *values);
 extern void ra_insert_end(RaInsert *insert);
+
+/*
+ * Set the columns in a row that the caller has locked.  Returns false, and does nothing, if the
+ * table needs an UPDATE statement.
+ */
+extern bool ra_update_row(RaInsert *update, HeapTuple old, const Datum *values);
 
 #endif							/* RA_INSERT_H */

@@ -62,6 +62,18 @@ SELECT event_key, events, score, decision, severity, event_time, last_event_time
 SELECT alert_id = (SELECT alert_id FROM risk_alert.alert WHERE stream = 'wr_pay' AND event_key = '63') AS same, event_key, event_time, score, rules
   FROM risk_alert.alert_event WHERE event_key::int > 60 AND stream_id = (SELECT stream_id FROM risk_alert.stream WHERE name = 'wr_pay') ORDER BY event_time;
 
+-- claim: an event that joins an alert by itself is counted as in a batch, also in a generated column
+INSERT INTO wr_pay VALUES (73, 60, 10, '2020-01-02 10:03');
+SELECT risk_alert.drain();
+INSERT INTO wr_pay VALUES (74, 60, 10, '2020-01-02 10:02:30');
+SELECT risk_alert.drain();
+SELECT events, magnitude, last_event_time FROM risk_alert.alert WHERE stream = 'wr_pay' AND entity = 'card=60';
+ALTER TABLE risk_alert.alert ADD COLUMN wr_twice bigint GENERATED ALWAYS AS (2 * events) STORED;
+INSERT INTO wr_pay VALUES (75, 60, 10, '2020-01-02 10:04');
+SELECT risk_alert.drain();
+SELECT events, wr_twice FROM risk_alert.alert WHERE stream = 'wr_pay' AND entity = 'card=60';
+ALTER TABLE risk_alert.alert DROP COLUMN wr_twice;
+
 SELECT risk_alert.unwatch('wr_pay');
 DELETE FROM risk_alert.alert WHERE stream = 'wr_pay';
 DROP TABLE wr_pay;
