@@ -157,6 +157,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	char	   *key;
 	TimestampTz time;
 	bool		was_marked;
+	bool		by_screen;
 	bool		waits;
 	bool		has_moved = false;
 	bool		unscored_change = false;
@@ -206,14 +207,21 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 				 ra_is_marked(rel, trigger, row, RA_APPROVE))
 			alert_if_amount_changed(stream_id, old, row, raises_number, screened);
 	}
-	if (!ra_is_marked(rel, trigger, row, RA_REVIEW) ||
-		(stream = ra_read_stream(stream_id, NULL)) == NULL)
+	if (!ra_is_marked(rel, trigger, row, RA_REVIEW))
+		return;
+	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW) &&
+		transition->action != RA_RELEASE;
+	by_screen = expected && !was_marked;
+
+	/* without reviews, the only case left is a row that the screen has marked but not scored */
+	if (!(by_screen && screened->alert == RA_RULING_NONE) &&
+		!(old != NULL ? may_have_review(stream_id) : ra_has_reviews(stream_id)))
+		return;
+	if ((stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return;
 	key = ra_stored_key(stream, row);
 	time = event_time(stream, row);
 	options = ra_read_options(stream_id, NULL);
-	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW) &&
-		transition->action != RA_RELEASE;
 	waits = options.on_review_timeout != NULL ||
 		(old != NULL && has_review(stream_id, row, "waiting"));
 
@@ -224,8 +232,6 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	if (screened->alert == RA_RULING_NONE ||
 		(screened->alert == RA_RULING_SNOOZED && waits && options.on_review_timeout == NULL))
 	{
-		bool		by_screen = expected && !was_marked;
-
 		unscored_change = change->has_terms ? transition->new_terms && was_marked :
 			old != NULL && changes_amount(&options, old, row, raises_number);
 		if (!by_screen && !unscored_change &&
@@ -383,13 +389,14 @@ static bool
 guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 			 TupleTableSlot *row, bool raises_number)
 {
-	RaOptionsRow options = ra_read_options(stream_id, NULL);
+	RaOptionsRow options;
 	const RaStreamRow *stream;
 	char	   *key;
 	bool		has_moved;
 
 	if (!may_have_review(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return false;
+	options = ra_read_options(stream_id, NULL);
 	key = ra_stored_key(stream, row);
 	has_moved = move_review(stream_id, ra_stored_key(stream, old), key);
 

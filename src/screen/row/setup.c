@@ -70,5 +70,8 @@ ra_has_lifecycle(int32 stream_id)
 bool
 ra_has_reviews(int32 stream_id)
 {
-	return ra_read_options(stream_id, NULL).on_review_timeout != NULL;
+	const RaRuleSet *rs = ra_assess_ruleset_ready(stream_id);
+
+	return rs != NULL ? rs->has_reviews :
+		ra_read_options(stream_id, NULL).on_review_timeout != NULL;
 }
