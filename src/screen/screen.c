@@ -1002,6 +1002,7 @@ apply_decision(Row *row)
 		return NULL;
 	}
 	ra_result_record(screen);
+	marked = ra_mark(screen);
 
 	/* the next row of the entity must not be scored before this one is reserved */
 	Assert(!complete || ra_screen_locks_suffice(screen));
@@ -1011,13 +1012,13 @@ apply_decision(Row *row)
 	if (complete && screen->sources != NIL)
 		ra_reinsert_admitted(&screen->rs->fs, screen->answer.ids);
 	if (complete && screen->noted && screen->replaced == NULL && !screen->likely_duplicate)
-		ra_screening_propose(statement, screen);
+		ra_screening_propose(statement, screen, marked);
 	else
 		statement->screen.partial = true;
 	hand_over(row);
 	if (screen->replaced == NULL)
-		return ra_mark(screen);
-	marked = ra_mark_generated(screen, ra_mark(screen));
+		return marked;
+	marked = ra_mark_generated(screen, marked);
 	ra_upsert_remember(statement, row->call, marked);
 	return marked;
 }

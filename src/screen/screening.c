@@ -17,6 +17,7 @@
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
 #include "features/reference/reference.h"
+#include "rules/score/basis.h"
 #include "screen/row/gate.h"
 #include "screen/row/mark.h"
 #include "screen/row/setup.h"
@@ -27,6 +28,7 @@
 
 static void statement_ended(void *arg);
 static bool is_capture_deferred(Relation rel);
+static void expect_mark(const RaScreen *screen, HeapTuple marked, RaDecided *decided);
 static bool is_certain(const RaScreening *statement, const RaScreen *screen);
 static Bitmapset *unsettled_columns(const RaScreen *screen);
 
@@ -132,16 +134,36 @@ ra_screening_guard(RaScreening *statement)
 }
 
 void
-ra_screening_propose(RaScreening *statement, RaScreen *screen)
+ra_screening_propose(RaScreening *statement, RaScreen *screen, HeapTuple marked)
 {
 	RaMeasured	scored = {&screen->row, screen->answer.ids, screen->answer.measures, screen->stamp};
 	bool		certain = is_certain(statement, screen);
 	RaDecided  *decided = ra_screen_decided(screen);
 
+	if (!certain && decided != NULL && decided->basis != NULL)
+		expect_mark(screen, marked, decided);
 	if (statement->later_triggers && statement->unsettled == NULL)
 		statement->unsettled = unsettled_columns(screen);
 	ra_proposed_add(&screen->rs->fs, &scored, certain && decided != NULL, decided,
 					statement->unsettled, screen->cxt, &screen->rows->found);
+}
+
+/*
+ * Let the row count as unchanged if it is stored with the screen's result in it.  Features often
+ * read that result, to leave out denied rows, and the basis covers them.  It does not cover a rule,
+ * model or source that reads the result, so the worker then scores the row again.
+ */
+static void
+expect_mark(const RaScreen *screen, HeapTuple marked, RaDecided *decided)
+{
+	const RaRuleSet *rs = screen->rs;
+	const RaFeatureSet *fs = &rs->fs;
+	RaRow		row = ra_screen_marked_row(screen->rel, fs, &screen->row,
+										   ra_marked_columns(screen), marked);
+	Bitmapset  *changed = ra_changed_columns(fs, &screen->row, &row);
+
+	if (!bms_is_empty(changed) && !bms_overlap(changed, ra_basis_omits(rs)))
+		decided->fingerprint = ra_screen_fingerprint(fs, &row);
 }
 
 /* Is a new row going to be stored, and to count in its windows, just as it was scored? */

@@ -26,8 +26,8 @@ extern bool ra_screening_guard(RaScreening *statement);
 
 /*
  * Register a scored new row and its decision until the statement ends.  The statement's later rows
- * then count it, and after_row.c finds the decision.
+ * then count it, and after_row.c finds the decision.  "marked" is the row with its result.
  */
-extern void ra_screening_propose(RaScreening *statement, RaScreen *screen);
+extern void ra_screening_propose(RaScreening *statement, RaScreen *screen, HeapTuple marked);
 
 #endif							/* RA_SCREENING_H */

@@ -20,6 +20,7 @@
 #include "base/compat.h"
 #include "features/cache/cache.h"
 #include "features/reference/reference.h"
+#include "rules/load/features/models.h"
 #include "rules/score/basis.h"
 
 static void note_reference(StringInfo basis, const RaReference *reference);
@@ -150,6 +151,23 @@ ra_basis_matches(const RaFeatureSet *fs, const RaBasis *basis, const bool *compa
 		n++;
 	}
 	return true;
+}
+
+Bitmapset *
+ra_basis_omits(const RaRuleSet *rs)
+{
+	Bitmapset  *columns = NULL;
+
+	for (int r = 0; r < rs->nrules; r++)
+		columns = bms_add_members(columns, rs->rules[r].columns);
+	for (int m = 0; m < rs->nmodels; m++)
+		columns = bms_add_members(columns, rs->models[m].columns);
+	for (int f = 0; f < rs->fs.nfeatures; f++)
+	{
+		if (entity_of(&rs->fs, f)->source != NULL)
+			columns = bms_add_members(columns, rs->feature_columns[f]);
+	}
+	return columns;
 }
 
 /* Is this the first feature of its lookup that is used? */

@@ -68,4 +68,7 @@ extern uint64 ra_basis_own(const RaFeatureSet *fs, const bool *used, const RaEnt
  */
 extern bool ra_basis_matches(const RaFeatureSet *fs, const RaBasis *basis, const bool *compared);
 
+/* Return the columns whose effect on the score ra_basis_matches() cannot see */
+extern Bitmapset *ra_basis_omits(const RaRuleSet *rs);
+
 #endif							/* RA_BASIS_H */

@@ -109,12 +109,14 @@ may_stand(RaRuleSet *rs, const RaBatchEvent *event)
 		event->unchecked || ruling->basis == NULL || ruling->basis->version != rs->fs.version)
 		return false;
 
-	/*
-	 * A row with an alert is scored again if the alert needs features that the screen does not
-	 * compute, or the values of a later UPDATE.
-	 */
-	if (ruling->alert != RA_RULING_NONE)
-		return !rs->screens_less && !ruling->rescore;
+	/* a row is scored again if its alert needs features that the screen does not compute */
+	if (ruling->alert != RA_RULING_NONE && rs->screens_less)
+		return false;
+
+	/* a snooze or an approval may not cover the row as it is now */
+	if (ruling->rescore && ruling->alert != RA_RULING_NONE &&
+		ruling->alert != RA_RULING_RAISED && ruling->alert != RA_RULING_FOLDED)
+		return false;
 	return !ruling->rescore || is_harmless_change(rs, event);
 }
 
