@@ -639,7 +639,7 @@ append(CaptureTarget *target, char op, TupleTableSlot *first, TupleTableSlot *se
 	if (verdict_len > 0)
 		memcpy(out, verdict, verdict_len);
 	ra_queue_append(&row, target->stream_id, target->layout->layout_id, op);
-	ra_waking_note_event(target->stream_id, target->version, op, verdict);
+	ra_waking_note_event(target->stream_id, target->version, op, verdict, target->screened);
 }
 
 bool

@@ -71,13 +71,21 @@ ra_ruling_pack(const RaRuling *ruling, Size *len)
 }
 
 bool
-ra_ruling_tells(const char *data)
+ra_ruling_is_urgent(const char *data)
 {
 	RulingHead	head;
 
 	memcpy(&head, data, sizeof(head));
-	return head.notification > 0 || (head.alert & ~RULING_FLAGS) == RA_RULING_DEFERRED ||
-		(head.alert & RULING_RESCORE) != 0;
+	return (head.alert & ~RULING_FLAGS) == RA_RULING_DEFERRED || (head.alert & RULING_RESCORE) != 0;
+}
+
+bool
+ra_ruling_notifies(const char *data)
+{
+	RulingHead	head;
+
+	memcpy(&head, data, sizeof(head));
+	return head.notification > 0;
 }
 
 bool

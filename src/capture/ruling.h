@@ -45,8 +45,11 @@ typedef struct RaRuling
 /* Serialize a ruling, in the current memory context */
 extern char *ra_ruling_pack(const RaRuling *ruling, Size *len);
 
-/* Is a serialized ruling urgent?  It is if the worker must notify, write an alert or score the row. */
-extern bool ra_ruling_tells(const char *data);
+/* Is a serialized ruling urgent?  It is if the worker must write an alert or score the row. */
+extern bool ra_ruling_is_urgent(const char *data);
+
+/* Does a serialized ruling have a notification for the worker to send? */
+extern bool ra_ruling_notifies(const char *data);
 
 /* Does a serialized ruling have a basis, so that the worker may accept it without scoring the row? */
 extern bool ra_ruling_has_basis(const char *data);

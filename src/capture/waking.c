@@ -6,6 +6,10 @@
  * that cannot raise an alert waits for up to RA_LATER_MS.  Which events can is known only to the
  * worker, which has all of a stream's rules.  It publishes that for a version of the rule set, and
  * a session that finds another version wakes it at once.
+ *
+ * An event that a screen has checked has its alert already, and needs the worker only for the
+ * notification, or in case of a race.  Such events are paced: they wake an idle worker at once, but
+ * after a recent batch they wait for the next regular one.
  */
 #include "postgres.h"
 
@@ -20,11 +24,11 @@
 #define MANY_EVENTS 100
 
 /* An entry of RaDatabase.quiet_events has the flags in its lowest bits */
-#define QUIET_BITS 3
+#define QUIET_BITS 4
 
 typedef enum Urgency
 {
-	WAKE_NOT, WAKE_LATER, WAKE_SOON, WAKE_NOW
+	WAKE_NOT, WAKE_LATER, WAKE_PACED, WAKE_SOON, WAKE_NOW
 } Urgency;
 
 /* The current transaction */
@@ -69,11 +73,14 @@ quiet_events(int32 stream_id, int64 version)
 }
 
 void
-ra_waking_note_event(int32 stream_id, int64 version, char op, const char *ruling)
+ra_waking_note_event(int32 stream_id, int64 version, char op, const char *ruling, bool screened)
 {
 	int			kind = ruling != NULL ? (ra_ruling_has_basis(ruling) ? RA_QUIET_SCREENED : 0) :
 		op == RA_OP_INSERT ? RA_QUIET_INSERTS : RA_QUIET_CHANGES;
-	bool		quiet = (quiet_events(stream_id, version) & kind) != 0;
+	int			published = quiet_events(stream_id, version);
+	bool		quiet = (published & kind) != 0;
+	bool		checked = kind == RA_QUIET_SCREENED || (kind == RA_QUIET_CHANGES && screened);
+	bool		notifies = ruling != NULL && ra_ruling_notifies(ruling);
 
 	/* what a transaction does after a screened row can change that row's score */
 	if (xact.has_screened && kind != RA_QUIET_INSERTS)
@@ -81,12 +88,14 @@ ra_waking_note_event(int32 stream_id, int64 version, char op, const char *ruling
 	xact.has_screened |= op == RA_OP_INSERT && ruling != NULL;
 	xact.nevents += xact.nevents < MANY_EVENTS;
 
-	if (ruling != NULL && ra_ruling_tells(ruling))
+	if (ruling != NULL && ra_ruling_is_urgent(ruling))
 		raise_urgency(stream_id, WAKE_NOW);
-	else if (quiet && xact.nevents < MANY_EVENTS)
+	else if (quiet && !notifies && xact.nevents < MANY_EVENTS)
 		raise_urgency(stream_id, WAKE_LATER);
+	else if (checked && (published & RA_PACED) != 0 && xact.nevents < MANY_EVENTS)
+		raise_urgency(stream_id, WAKE_PACED);
 	else
-		raise_urgency(stream_id, ruling != NULL ? WAKE_SOON : WAKE_NOW);
+		raise_urgency(stream_id, ruling != NULL && !notifies ? WAKE_SOON : WAKE_NOW);
 }
 
 void
@@ -99,7 +108,7 @@ void
 ra_waking_hurry(void)
 {
 	if (xact.urgency == WAKE_LATER)
-		xact.urgency = WAKE_SOON;
+		xact.urgency = WAKE_PACED;
 }
 
 /* Have the stream's worker woken at commit, at least this urgently */
@@ -137,6 +146,8 @@ wake_at_commit(ResourceReleasePhase phase, bool is_commit, bool is_top_level, vo
 		ra_wake_workers_of(xact.streams);
 	else if (xact.urgency == WAKE_SOON)
 		ra_wake_workers_soon(xact.streams);
+	else if (xact.urgency == WAKE_PACED)
+		ra_wake_idle_workers(xact.streams);
 	else
 		ra_wake_workers_later(xact.streams);
 	memset(&xact, 0, sizeof(xact));

@@ -14,16 +14,23 @@
 #define RA_QUIET_CHANGES	0x2 /* updates and deletions */
 #define RA_QUIET_SCREENED	0x4 /* inserts whose ruling is going to stand */
 
+/* A further flag: events that a screen has checked may share batches, even if not quiet */
+#define RA_PACED			0x8
+
 /* In the worker: publish a stream's RA_QUIET flags, for one version of its rule set */
 extern void ra_waking_publish(int32 stream_id, int64 version, int quiet);
 
-/* Note a row's event of the current transaction.  "ruling" is its packed ruling, or NULL. */
-extern void ra_waking_note_event(int32 stream_id, int64 version, char op, const char *ruling);
+/*
+ * Note a row's event of the current transaction.  "ruling" is its packed ruling, or NULL, and
+ * "screened" says that the table has a screen.
+ */
+extern void ra_waking_note_event(int32 stream_id, int64 version, char op, const char *ruling,
+								 bool screened);
 
-/* Note an event that is not about one row, and have the worker woken immediately at commit */
+/* Have the stream's worker woken immediately at commit */
 extern void ra_waking_note_urgent(int32 stream_id);
 
-/* Wake the worker sooner, since it may have to score a screened row of the transaction again.  Does not throw. */
+/* Wake an idle worker, since it may have to score a screened row again.  Does not throw. */
 extern void ra_waking_hurry(void);
 
 /* Forget the events of a transaction that does not commit here */

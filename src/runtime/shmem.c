@@ -379,6 +379,16 @@ ra_wake_workers_later(uint64 streams)
 	wake(streams, wake_share_later);
 }
 
+void
+ra_wake_idle_workers(uint64 streams)
+{
+	RaDatabase *db = ra_my_database();
+	TimestampTz last = db != NULL ? (TimestampTz) pg_atomic_read_u64(&db->last_batch_at) : 0;
+	bool		idle = TimestampDifferenceExceeds(last, GetCurrentTimestamp(), RA_LATER_MS);
+
+	wake(streams, idle ? wake_share : wake_share_later);
+}
+
 /* The first worker starts any worker that is not running */
 static void
 wake(uint64 streams, void (*wake_one) (RaShare *share))

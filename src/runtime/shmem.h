@@ -171,6 +171,9 @@ extern void ra_wake_workers_soon(uint64 streams);
 #define RA_LATER_MS 100
 extern void ra_wake_workers_later(uint64 streams);
 
+/* Wake the workers at once if no batch has ended in the last RA_LATER_MS, and otherwise later */
+extern void ra_wake_idle_workers(uint64 streams);
+
 /* The stream's share, which one worker processes */
 static inline int
 ra_share_of(const RaDatabase *db, int32 stream_id)

@@ -269,6 +269,10 @@ classify_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSl
 		return ra_classify_change(write, NULL);
 	declared = ra_payment_stored(stream_id, rel, old, row, &judge_with);
 	classified = ra_classify_change(write, &declared);
+
+	/* only the worker can judge a change that no screen could stop */
+	if (declared.forced || ra_screen_trigger(rel) == NULL)
+		ra_waking_note_urgent(stream_id);
 	if (judge_with != NULL)
 		ra_screen_judge_stored(stream_id, rel, judge_with, row, &classified);
 	return classified;

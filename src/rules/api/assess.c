@@ -358,7 +358,7 @@ score_new_row(RaReading *reading, void *arg)
 		ra_row_identify(&rs->fs, new->question->overwritten);
 	ra_session_answer(rs, task->row, new, reading, task->score);
 	ra_note_failed_features(rs, task->score);
-	new->answer->read = reading->snapshot != NULL;
+	new->answer->read = reading->missed_cache;
 	new->answer->missing_nodes = ra_missing_nodes(&rs->fs);
 }
 

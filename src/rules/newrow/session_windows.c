@@ -693,6 +693,7 @@ read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upp
 	RaWindow   *window = ra_look_read(fs, look, lookup, &rebuild, upper, snapshot, NULL);
 
 	ra_settings_leave(level);
+	((const Making *) look->arg)->reading->missed_cache = true;
 	if (((const Making *) look->arg)->assumed != NULL)
 		window = ra_assumed_add(((const Making *) look->arg)->assumed, window, &fs->entities[fs->lookups[lookup].entity],
 								look->lookups[lookup].hash);

@@ -26,6 +26,7 @@ typedef struct RaReading
 	int			level;			/* transaction nest level outside the trial */
 	bool		trying;			/* true once the trial has begun */
 	RaTrial		trial;
+	bool		missed_cache;	/* true if a window of the stream itself was read from the table */
 } RaReading;
 
 /* Begin the trial, unless it has already begun */

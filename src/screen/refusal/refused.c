@@ -322,8 +322,10 @@ ra_refused_note(const RaRefusal *refusal)
 	if (!described ||
 		!(keep_in_file(db, &description) || (db != NULL && keep(db, description.note, &is_long))))
 		ra_screen_count(refusal->stream_id, RA_SCREEN_UNRECORDED);
-	else if (description.draft != NULL || is_long || retry_needs_worker(refusal))
+	else if (refusal->held || is_long || retry_needs_worker(refusal))
 		ra_wake_workers_of(RA_STREAM_BIT(refusal->stream_id));
+	else if (description.draft != NULL)
+		ra_wake_idle_workers(RA_STREAM_BIT(refusal->stream_id));
 	else
 		ra_wake_workers_later(RA_STREAM_BIT(refusal->stream_id));
 	if (!described || description.plain || description.note->isnull[REASONS])

@@ -195,15 +195,17 @@ static int
 find_quiet_events(const RaRuleSet *rs)
 {
 	bool		any_active = false;
+	int			paced = rs->rescored == NIL ? RA_PACED : 0;
 
 	/* other nodes wait for the events of shared entities, so none of them is quiet */
 	if (ra_has_shared(&rs->fs))
 		return 0;
 	if (rs->audit_share > 0 || rs->nwaits > 0)
-		return rs->rescored == NIL ? RA_QUIET_CHANGES : 0;
+		return rs->rescored == NIL ? RA_PACED | RA_QUIET_CHANGES : 0;
 	for (int i = 0; i < rs->nrules; i++)
 		any_active |= rs->rules[i].status == RA_RULE_ACTIVE;
-	return (rs->has_warnings ? 0 : RA_QUIET_SCREENED) | (any_active ? 0 : RA_QUIET_INSERTS) |
+	return paced | (rs->has_warnings ? 0 : RA_QUIET_SCREENED) |
+		(any_active ? 0 : RA_QUIET_INSERTS) |
 		(any_active && (rs->rescored != NIL || rs->lifecycle.declared) ? 0 : RA_QUIET_CHANGES);
 }
 

@@ -4,6 +4,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use Config;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Session;
@@ -148,6 +149,11 @@ kill('CONT', $worker);
 is(calls('active'), 1, '  also if its outcome is set before the worker comes to it');
 
 $worker = stop_worker($node);
+sql(payment('plain', 13, 10) . "; UPDATE plain SET declined = false WHERE id = $id");
+kill('CONT', $worker);
+is(calls('active'), 1, '  even if it has an alert');
+
+$worker = stop_worker($node);
 sql(join(';', map { payment('plain', $_, 10) } 38, 39) . '; BEGIN;' . payment('plain', 40, 10)
 	  . "; SELECT pg_sleep_until(clock_timestamp() + '60 ms'); COMMIT");
 kill('CONT', $worker);
@@ -289,6 +295,87 @@ cmp_ok(batches_beyond_polling(sub { payment('plain', 100 + $_[0], 1) }), '<=', 3
 my $last = $id;
 cmp_ok(batches_beyond_polling(sub { "UPDATE plain SET declined = false WHERE id = $last - $_[0]" }), '<=', 3,
 	'nor do their outcomes');
+cmp_ok(batches_beyond_polling(sub { payment('plain', 400 + $_[0], 2000) }), '<=', 3,
+	'nor do payments whose screen has written their alert');
+
+
+# A stream with a life cycle, whose sums leave out the rows that the screen marks as denied
+sql(q{CREATE TABLE orders (id int PRIMARY KEY, card int, amount int, status text NOT NULL DEFAULT 'open', decision text,
+	at timestamptz NOT NULL DEFAULT now());
+CREATE INDEX ON orders (card, at);
+SELECT risk_alert.watch('orders', 'at', entity => 'card', amount => 'amount');
+SELECT risk_alert.create_feature('orders', 'spent', 'card', 'sum(amount)', '1 day');
+SELECT risk_alert.create_rule('orders', 'counted', 'NOT logged(''order'', amount) AND spent > 0', 1);
+SELECT risk_alert.create_rule('orders', 'large', 'spent > 500', decision => 'review');
+SELECT risk_alert.add_screen('orders', decision_column => 'decision', timeout => '1 min');
+SELECT risk_alert.set_lifecycle('orders', paid => $$status = 'paid'$$, void => $$status = 'void'$$,
+	forced => $$status = 'paid' AND card = 0$$);
+INSERT INTO orders VALUES (0, 0, 1)});
+settle($node);
+calls('order');
+sql('INSERT INTO orders VALUES (1, 1, 10)');
+is(calls('order'), 1, 'the screen\'s own mark does not have a row scored again');
+sql(q{SELECT risk_alert.create_rule('orders', 'marked', $$decision = 'approve' AND card = 2$$, 60)});
+settle($node);
+sql('INSERT INTO orders VALUES (2, 2, 10)');
+drain($node);
+is(sql(q{SELECT lead_rule FROM risk_alert.alert WHERE stream = 'orders'}), 'marked', '  unless a rule reads it');
+sql(q{SELECT risk_alert.drop_rule('orders', 'marked'), risk_alert.drop_rule('orders', 'counted');
+SELECT risk_alert.drain();
+INSERT INTO orders SELECT i, i, 10 FROM generate_series(101, 300) i});
+cmp_ok(batches_beyond_polling(sub { "UPDATE orders SET status = 'paid' WHERE id = 100 + $_[0]" }), '<=', 3,
+	'payouts do not wake the worker');
+
+# Does a statement wake a worker that has just run a batch?  A stopped process keeps the signal of its latch pending.
+sub wakes_busy_worker
+{
+	my ($statement) = @_;
+	my $session = session($node);
+	my $pid = wait_for_worker($node);
+	my $asleep = "SELECT wait_event_type = 'Extension' FROM pg_stat_activity WHERE pid = $pid";
+
+	answer($session, 'INSERT INTO orders VALUES (' . (1000 + ++$id) . ", $id, 1); SELECT risk_alert.drain()");
+	wait_for
+	{
+		kill('CONT', $pid);
+		answer($session, $asleep) eq 't' && kill('STOP', $pid) && answer($session, $asleep) eq 't'
+		  && !has_pending_wakeup($pid);
+	}
+	'the worker to sleep';
+	answer($session, "DO \$\$ BEGIN $statement; EXCEPTION WHEN SQLSTATE 'RA003' THEN END \$\$");
+	my $woken = has_pending_wakeup($pid);
+	kill('CONT', $pid);
+	$session->quit;
+	return $woken;
+}
+
+sub has_pending_wakeup
+{
+	my ($pid) = @_;
+	my ($pending) = slurp_file("/proc/$pid/status") =~ /^ShdPnd:\s*\w{8}(\w{8})$/m;
+
+	return hex($pending) >> (sig_number('URG') - 1) & 1;
+}
+
+sub sig_number
+{
+	my ($name) = @_;
+	my @names = split(' ', $Config{sig_name});
+
+	return (grep { $names[$_] eq $name } 0 .. $#names)[0];
+}
+
+sql(q{CREATE TABLE transfers (id int PRIMARY KEY, amount int, at timestamptz DEFAULT now());
+SELECT risk_alert.watch('transfers', 'at'), risk_alert.create_rule('transfers', 'large', 'amount > 500', 60);
+INSERT INTO transfers VALUES (0, 1)});
+settle($node);
+ok(wakes_busy_worker('INSERT INTO transfers VALUES (1, 600)'), 'a row without a screen wakes even a busy worker');
+ok(wakes_busy_worker(q{INSERT INTO orders VALUES (3, 3, 600, 'paid')}), 'so does a held payment');
+ok(wakes_busy_worker(q{UPDATE orders SET status = 'paid' WHERE id = 0}), 'and a payout that no screen can stop');
+is(sql(q{BEGIN; INSERT INTO orders VALUES (4, 4, 600);
+	SELECT state, alert_id IS NOT NULL FROM risk_alert.reviews WHERE event_key = '4'; COMMIT}),
+	'waiting|t', 'a payment that waits in its row has its review and alert when it commits');
+sql(q{SELECT risk_alert.unwatch('orders', force => true), risk_alert.unwatch('transfers', force => true)});
 
 
 # After a restart, the worker loads all cards without a payment
