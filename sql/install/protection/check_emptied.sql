@@ -23,7 +23,7 @@ BEGIN
                            AND x.definition @? '$.rules[*] ? (@.status == "active" && !(@.rollout == 0))'
                          ORDER BY x.version DESC LIMIT 1),
                        'or, if this is intended: ' || risk_alert_internal._accept_call(s.name, 'rules', NULL)
-                ) c (is_source, version, accept)
+                OFFSET 0) c (is_source, version, accept)
          CROSS JOIN LATERAL (
                 SELECT * FROM (VALUES
                     (1, thorough AND n.active = 0 AND NOT c.is_source, 'warning', 'no rule is active, so every score is 0',

@@ -34,7 +34,8 @@ BEGIN
     RETURN QUERY
         SELECT * FROM risk_alert.feature f
          WHERE r.stream_id IN (f.stream_id, f.source_id)
-           AND CASE WHEN risk_alert_internal._feature_uses_reference(f, r)
+           AND CASE WHEN strpos(concat(f.lookup_sql, f.entity_sql, f.value, f.filter, f.since), quote_ident(r.name) || '.') = 0 THEN false
+                    WHEN risk_alert_internal._feature_uses_reference(f, r)
                     THEN risk_alert_internal._rules_read(f.stream_id, f.name) END;
 END
 $$;

@@ -68,7 +68,8 @@ AS $$
 DECLARE
     found_there bool := false;
 BEGIN
-    IF risk_alert_internal._table_of_extension('_timescaledb_catalog.hypertable', 'timescaledb') THEN
+    IF to_regnamespace('_timescaledb_catalog') IS NOT NULL
+       AND risk_alert_internal._table_of_extension('_timescaledb_catalog.hypertable', 'timescaledb') THEN
         EXECUTE 'SELECT EXISTS (SELECT FROM _timescaledb_catalog.hypertable h JOIN pg_catalog.pg_class c ON c.relname = h.table_name
                                   JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace AND n.nspname = h.schema_name
                                  WHERE c.oid = $1)' INTO found_there USING relation;
