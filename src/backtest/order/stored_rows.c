@@ -19,6 +19,7 @@
 #include "miscadmin.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/lsyscache.h"
 #include "utils/tuplestore.h"
 #include "utils/typcache.h"
@@ -222,8 +223,12 @@ append_any(Condition *where, const RaFeatureSet *fs, AttrNumber column, const Li
 	{
 		bool		isnull;
 		Datum		value = ra_row_value(fs, lfirst(lc), given, &isnull);
+		bool		skip = isnull;
 
-		if (!isnull)
+		/* the planner would count the rows of a repeated value again, and prefer to scan the table */
+		for (int i = 0; i < values->nelems && !skip; i++)
+			skip = datumIsEqual(values->dvalues[i], value, values->typbyval, values->typlen);
+		if (!skip)
 			(void) accumArrayResult(values, value, false, type, CurrentMemoryContext);
 	}
 	where->types[where->n] = get_array_type(type);
