@@ -89,5 +89,13 @@ SELECT count(*) FROM check_limits('ck_busy');
 SELECT n - :before < 2100 FROM rows_read;
 COMMIT;
 
-SELECT FROM unnest('{ck_pay,ck_days,ck_life,ck_busy}'::text[]) s, unwatch(s);
+-- claim: entities are compared by their type's equality, also if the type has no order
+CREATE EXTENSION citext;
+CREATE TABLE ck_types (id int PRIMARY KEY, at timestamptz NOT NULL, mail citext, x xid);
+INSERT INTO ck_types VALUES (1, '2024-01-01 10:00', 'Ann', '5'), (2, '2024-01-01 11:00', 'ann', '5');
+SELECT FROM watch('ck_types', 'at', name => 'ck_types'), unnest('{mail,x}'::text[]) e, create_limit('ck_types', 'by_' || e, e, NULL, '1 day', 1);
+SELECT name, event_key, used FROM check_limits('ck_types', '2024-01-01 10:30');
+
+SELECT FROM unnest('{ck_pay,ck_days,ck_life,ck_busy,ck_types}'::text[]) s, unwatch(s);
+DELETE FROM risk_alert.alert WHERE stream LIKE 'ck\_%';
 DROP SCHEMA check_limits CASCADE;

@@ -12,17 +12,18 @@ DECLARE
     counted CONSTANT risk_alert.feature := risk_alert_internal._without_drafts(f);
     restarts CONSTANT text := risk_alert_internal._restart_condition(counted.since);
     applies CONSTANT text := format('(%s) AND (%s) IS NOT FALSE AND (%s) IS NOT FALSE', l.filter, COALESCE(f.filter, 'true'), l.adds);
-    entity CONSTANT text := COALESCE(f.entity_sql, risk_alert_internal._column_list(f.entity), 'true');
+    entity text := COALESCE(f.entity_sql, risk_alert_internal._column_list(f.entity), 'true');
     key CONSTANT text := (SELECT string_agg(format('event.%I', k), ', ') FROM unnest(s.key) k);
     parts text;         -- names for the parts of the entity
     narrowed text;      -- a condition by which an index can find the earlier rows of the checked entities
     source text;
     rows text;
 BEGIN
-    SELECT string_agg('e' || p.n, ', '),
+    SELECT string_agg(p.part || CASE WHEN t.typname IN ('xid', 'cid', 'aclitem') THEN '::text' ELSE '' END, ', '),     -- these have no order
+           string_agg('e' || p.n, ', '),
            '(' || string_agg('x.e' || p.n, ', ') FILTER (WHERE t.oid IS NOT NULL) || ') IN (SELECT '
                || string_agg('e' || p.n, ', ') FILTER (WHERE t.oid IS NOT NULL) || ' FROM checked) AND'
-      INTO parts, narrowed
+      INTO entity, parts, narrowed
       FROM risk_alert_internal._expression_terms('ROW(' || entity || ')') c, unnest(c.arguments) WITH ORDINALITY p (part, n)
       LEFT JOIN pg_attribute a ON (a.attrelid, quote_ident(a.attname)) = (s.relation, p.part)
       LEFT JOIN pg_type t ON t.oid = a.atttypid AND t.typnamespace = 'pg_catalog'::regnamespace     -- else = may be another type's
