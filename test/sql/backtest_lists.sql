@@ -45,12 +45,21 @@ SET risk_alert.backtest_present_lists = on;
 SELECT fired FROM risk_alert.backtest('bl_pay') WHERE rule = 'listed';
 RESET risk_alert.backtest_present_lists;
 
--- claim: each list is read once, also one that does not exist
+-- claim: each list is read once for its first value and once for all others, also one that does not exist
 SELECT risk_alert.create_rule('bl_pay', 'unlisted', 'in_list(''bl_none'', card)', status => 'shadow');
 BEGIN;
 SELECT seq_scan AS before FROM pg_stat_xact_user_tables WHERE relid = 'risk_alert.list_past'::regclass \gset
 SELECT rule, fired FROM risk_alert.backtest('bl_pay') WHERE rule IS NOT NULL ORDER BY rule;
 SELECT seq_scan - :before AS reads FROM pg_stat_xact_user_tables WHERE relid = 'risk_alert.list_past'::regclass;
+COMMIT;
+
+-- The explanation of one event reads only the entry that it looks up
+SELECT count(risk_alert.list_add('bl_cards', 'other ' || n)) FROM generate_series(1, 200) n;
+SELECT count(*) > 0 AS rules_loaded FROM risk_alert.explain_event('bl_pay', '1');
+BEGIN;
+SELECT pg_stat_get_xact_tuples_returned('risk_alert.list_entry_pkey'::regclass) AS before \gset
+SELECT count(*) > 0 AS explained FROM risk_alert.explain_event('bl_pay', '1');
+SELECT pg_stat_get_xact_tuples_returned('risk_alert.list_entry_pkey'::regclass) - :before < 20 AS few;
 COMMIT;
 
 SELECT risk_alert.unwatch('bl_pay');

@@ -7,7 +7,8 @@
  *
  * While a time is set, in_list() calls this file.  Each list is read once, with all versions of its
  * entries (see sql/install/lists/list_history.sql), into an array sorted by value.  The array is
- * kept until the backtest ends.  Tables are read as in list.c.
+ * kept until the backtest ends.  For the first value that is looked up, only its own current entry is
+ * read, because the explanation of one event needs no more.  Tables are read as in list.c.
  */
 #include "postgres.h"
 
@@ -15,6 +16,7 @@
 #include "access/htup_details.h"
 #include "access/skey.h"
 #include "access/table.h"
+#include "catalog/pg_collation.h"
 #include "catalog/pg_type.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
@@ -52,6 +54,7 @@ typedef struct PastList
 	bool		exists;			/* true if the list exists now, or has had entries in the past */
 	bool		doubtful;		/* true if a lookup depended on the event's exact time of arrival */
 	bool		unconfirmed;	/* true if that happened for an event whose time of arrival is unknown */
+	text	   *only;			/* the one value whose versions are complete; NULL if all are */
 	Version    *versions;		/* all versions of the list's entries, sorted by value */
 	Size		n;				/* number of versions */
 	Size		room;			/* allocated length of "versions" */
@@ -71,8 +74,8 @@ static MemoryContextCallback callback;
 static PastList *lists = NULL;
 
 static void forget(void *arg);
-static PastList *find_list(const char *name, int len);
-static PastList *load_list(const char *name);
+static PastList *find_list(const char *name, int name_len, const char *value, int len);
+static void load_list(PastList *list);
 static bool was_listed(PastList *list, const Version *version);
 static int	compare(const text *value, const char *other, int len);
 
@@ -130,11 +133,13 @@ ra_lists_are_past(void)
 	return is_set;
 }
 
-/* Return the history of the named list, loading it on first use */
+/* Return the history of the named list, after loading what the lookup of this value needs */
 static PastList *
-find_list(const char *name, int len)
+find_list(const char *name, int name_len, const char *value, int len)
 {
 	PastList   *list;
+	PastList   *known;
+	MemoryContext old;
 
 	if (cxt == NULL)
 	{
@@ -143,30 +148,48 @@ find_list(const char *name, int len)
 		callback.func = forget;
 		MemoryContextRegisterResetCallback(cxt, &callback);
 	}
-	for (list = lists; list != NULL; list = list->next)
+	for (known = lists; known != NULL; known = known->next)
 	{
-		if (strncmp(list->name, name, len) == 0 && list->name[len] == '\0')
-			return list;
+		if (strncmp(known->name, name, name_len) == 0 && known->name[name_len] == '\0')
+			break;
 	}
+	if (known != NULL && (known->only == NULL || compare(known->only, value, len) == 0))
+		return known;
+
+	/* load into a new struct, so that an error leaves the known one as it was */
+	old = MemoryContextSwitchTo(cxt);
+	list = palloc0(sizeof(PastList));
+	list->name = pnstrdup(name, name_len);
+	list->only = known == NULL ? cstring_to_text_with_len(value, len) : NULL;
+	MemoryContextSwitchTo(old);
 
 	/* do not charge the loading time to the rule that first needs the list */
 	ra_budget_pause();
 	PG_TRY();
 	{
-		list = load_list(pnstrdup(name, len));
+		load_list(list);
 	}
 	PG_FINALLY();
 	{
 		ra_budget_resume();
 	}
 	PG_END_TRY();
-	return list;
+
+	if (known == NULL)
+	{
+		list->next = lists;
+		return lists = list;
+	}
+	known->only = NULL;
+	known->versions = list->versions;
+	known->n = list->n;
+	return known;
 }
 
 bool
 ra_list_had(const char *name, int name_len, const char *value, int len)
 {
-	PastList   *list = find_list(name, name_len);
+	PastList   *list = find_list(name, name_len, value, len);
 	Size		low = 0;
 	Size		high;
 	bool		listed = false;
@@ -260,14 +283,14 @@ noted_since(void)
 	return since;
 }
 
-/* Append the versions that the scan key selects from one table */
+/* Append the versions that the scan keys select from one table */
 static void
-read_versions(PastList *list, const char *table, Oid index, ScanKey key, bool ended,
-			  TimestampTz since)
+read_versions(PastList *list, const char *table, Oid index, int nkeys, ScanKey keys,
+			  bool ended, TimestampTz since)
 {
 	Relation	rel = table_open(ra_extension_relid(table), AccessShareLock);
 	TupleDesc	desc = RelationGetDescr(rel);
-	SysScanDesc scan = systable_beginscan(rel, index, OidIsValid(index), NULL, 1, key);
+	SysScanDesc scan = systable_beginscan(rel, index, OidIsValid(index), NULL, nkeys, keys);
 	HeapTuple	tuple;
 
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
@@ -301,30 +324,28 @@ read_versions(PastList *list, const char *table, Oid index, ScanKey key, bool en
 	table_close(rel, AccessShareLock);
 }
 
-/* Read the current and past entries of a list, and add the result to "lists" */
-static PastList *
-load_list(const char *name)
+/* Read the current and past entries of a list */
+static void
+load_list(PastList *list)
 {
 	MemoryContext old = MemoryContextSwitchTo(cxt);
-	PastList   *list = palloc0(sizeof(PastList));
 	TimestampTz since = noted_since();
-	int32		list_id = ra_list_id(name, strlen(name));
-	ScanKeyData key;
+	int32		list_id = ra_list_id(list->name, strlen(list->name));
+	ScanKeyData keys[2];
 
-	list->name = pstrdup(name);
 	if (list_id != 0)
 	{
-		ScanKeyInit(&key, Anum_entry_list, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(list_id));
-		read_versions(list, "list_entry", ra_extension_relid("list_entry_pkey"), &key, false,
-					  since);
+		ScanKeyInit(&keys[0], Anum_entry_list, BTEqualStrategyNumber, F_INT4EQ,
+					Int32GetDatum(list_id));
+		ScanKeyEntryInitialize(&keys[1], 0, Anum_any_value, BTEqualStrategyNumber, InvalidOid,
+							   DEFAULT_COLLATION_OID, F_TEXTEQ, PointerGetDatum(list->only));
+		read_versions(list, "list_entry", ra_extension_relid("list_entry_pkey"),
+					  list->only != NULL ? 2 : 1, keys, false, since);
 	}
-	ScanKeyInit(&key, Anum_past_list, BTEqualStrategyNumber, F_TEXTEQ,
-				PointerGetDatum(cstring_to_text(name)));
-	read_versions(list, "list_past", InvalidOid, &key, true, since);
+	ScanKeyInit(&keys[0], Anum_past_list, BTEqualStrategyNumber, F_TEXTEQ,
+				CStringGetTextDatum(list->name));
+	read_versions(list, "list_past", InvalidOid, 1, keys, true, since);
 	list->exists = list_id != 0 || list->n > 0;
 	qsort(list->versions, list->n, sizeof(Version), compare_versions);
-	list->next = lists;
-	lists = list;
 	MemoryContextSwitchTo(old);
-	return list;
 }
