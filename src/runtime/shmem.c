@@ -151,6 +151,7 @@ share_init(RaShare *share, bool first)
 	pg_atomic_init_u64(&share->refused_written, 0);
 	pg_atomic_init_u64(&share->wakes_at, 0);
 	pg_atomic_init_u32(&share->look_soon, 0);
+	pg_atomic_init_u32(&share->look_now, 0);
 	pg_atomic_init_u32(&share->soon_ms, RA_SOON_MS);
 	pg_atomic_init_u32(&share->look_later, 0);
 	pg_atomic_init_u64(&share->alive_at, 0);
@@ -429,6 +430,9 @@ wake_share(RaShare *share)
 	 * our events.  SetLatch() brings the memory barrier for the other case, in
 	 * which the worker is about to sleep.
 	 */
+	pg_memory_barrier();
+	if (pg_atomic_read_u32(&share->look_now) == 0)
+		pg_atomic_write_u32(&share->look_now, 1);
 	if (latch)
 		SetLatch(latch);
 }

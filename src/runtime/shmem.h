@@ -72,6 +72,7 @@ typedef struct RaShare
 	pg_atomic_uint64 wakes_at;	/* TimestampTz when it wakes by itself; 0: it does not sleep */
 	pg_atomic_uint32 look_soon; /* 1: it must not sleep for long */
 	pg_atomic_uint32 soon_ms;	/* what that means: RA_SOON_MS or RA_SOON_SPREAD_MS */
+	pg_atomic_uint32 look_now;	/* 1: it must not sleep, even if a wait has reset its latch */
 	pg_atomic_uint32 look_later;	/* 1: it must not sleep for more than RA_LATER_MS */
 	pg_atomic_uint64 alive_at;	/* TimestampTz when it last woke up or began a batch */
 	pg_atomic_uint64 caught_up_at;	/* TimestampTz when it last had nothing left to do */

@@ -727,6 +727,10 @@ wait_for_work(long ms)
 		ms = Min(ms, pg_atomic_read_u32(&my_share->soon_ms));
 	if (pg_atomic_exchange_u32(&my_share->look_later, 0) != 0)
 		ms = Min(ms, RA_LATER_MS);
+
+	/* waiting for a lock, as for extending a table, has reset the latch if it was set meanwhile */
+	if (pg_atomic_read_u32(&my_share->look_now) != 0)
+		ms = 0;
 	pg_atomic_write_u64(&my_share->wakes_at, TimestampTzPlusMilliseconds(now, ms));
 	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, ms,
 					 ra_wait_event(&wait_event, "RiskAlertWorker"));
@@ -734,5 +738,6 @@ wait_for_work(long ms)
 	pg_write_barrier();
 	pg_atomic_write_u64(&my_share->wakes_at, 0);
 	ResetLatch(MyLatch);
+	(void) pg_atomic_exchange_u32(&my_share->look_now, 0);
 	pg_atomic_fetch_add_u64(&my_slot->wakeups, 1);
 }
