@@ -80,6 +80,9 @@
 /* One transaction processes at most this many files, since queued events must wait meanwhile */
 #define MAX_FILES 256
 
+/* More waiting files than this wake even a busy worker, since they would delay a held payment */
+#define FEW_FILES 3
+
 /* The worker looks for newer files after it has processed 1/BACKLOG_PARTS of a backlog */
 #define BACKLOG_PARTS 16
 
@@ -259,7 +262,7 @@ static bool retry_needs_worker(const RaRefusal *refusal);
 static void describe(void *arg);
 static bool deserves_alert(const RaRuleSet *rs, const RaScore *score);
 static RaAlertDraft *draft_alert(const Description *description, const Note *note);
-static bool keep_in_file(RaDatabase *db, const Description *description);
+static bool keep_in_file(RaDatabase *db, const Description *description, bool *is_long);
 static RaRefusalId next_file(RaDatabase *db, const Note *note);
 static bool is_pausing(TimestampTz since, int ms);
 static bool is_retry_due(void);
@@ -320,7 +323,8 @@ ra_refused_note(const RaRefusal *refusal)
 		described = ra_attempt(GetUserId(), describe, &description) == NULL;
 
 	if (!described ||
-		!(keep_in_file(db, &description) || (db != NULL && keep(db, description.note, &is_long))))
+		!(keep_in_file(db, &description, &is_long) ||
+		  (db != NULL && keep(db, description.note, &is_long))))
 		ra_screen_count(refusal->stream_id, RA_SCREEN_UNRECORDED);
 	else if (refusal->held || is_long || retry_needs_worker(refusal))
 		ra_wake_workers_of(RA_STREAM_BIT(refusal->stream_id));
@@ -450,10 +454,14 @@ draft_alert(const Description *description, const Note *note)
 	return ra_alert_snoozed(draft) && !refusal->held ? NULL : draft;
 }
 
-/* Write a refusal that has an alert to a file.  Returns false for any other refusal. */
+/*
+ * Write a refusal that has an alert to a file, and set *is_long as keep() does.  Returns false for
+ * any other refusal.
+ */
 static bool
-keep_in_file(RaDatabase *db, const Description *description)
+keep_in_file(RaDatabase *db, const Description *description, bool *is_long)
 {
+	RaShare    *share;
 	int32		stream_id = description->refusal->stream_id;
 	StringInfoData data;
 	Size		len;
@@ -477,7 +485,9 @@ keep_in_file(RaDatabase *db, const Description *description)
 	if (db == NULL)
 		return true;
 	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
-	pg_atomic_fetch_add_u64(&db->shares[ra_share_of(db, stream_id)].refused, 1);
+	share = &db->shares[ra_share_of(db, stream_id)];
+	*is_long = pg_atomic_add_fetch_u64(&share->refused, 1) >
+		pg_atomic_read_u64(&share->refused_written) + FEW_FILES;
 	LWLockRelease(notes->lock);
 	return true;
 }
