@@ -348,11 +348,16 @@ value_text(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno)
 	return isnull ? NULL : ra_term_text(value, type_of(fs, attno));
 }
 
+bool
+ra_is_plain_type(Oid type)
+{
+	return type == INT4OID || type == INT8OID || type == TEXTOID || type == VARCHAROID ||
+		type == UUIDOID || type == INETOID;
+}
+
 char *
 ra_term_text(Datum value, Oid type)
 {
-	bool		is_plain = type == INT4OID || type == INT8OID || type == TEXTOID ||
-		type == VARCHAROID || type == UUIDOID;
 	Oid			output;
 	bool		varlena;
 	char	   *text;
@@ -360,7 +365,7 @@ ra_term_text(Datum value, Oid type)
 
 	if (type == NUMERICOID)
 		return numeric_normalize(DatumGetNumeric(value));
-	level = is_plain ? -1 : ra_settings_enter();
+	level = ra_is_plain_type(type) ? -1 : ra_settings_enter();
 	getTypeOutputInfo(type, &output, &varlena);
 	text = OidOutputFunctionCall(output, value);
 	ra_settings_leave(level);

@@ -101,6 +101,9 @@ extern bool ra_has_left_window(const RaRule *limit, const RaRow *row, int64 time
 /* Return a digest of the row's terms as a bytea.  Digests are stored, so their form must not change. */
 extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind);
 
+/* Is this one of the common types whose output depends on no setting? */
+extern bool ra_is_plain_type(Oid type);
+
 /* Return a value of a base type as a text that depends neither on settings nor on a number's scale */
 extern char *ra_term_text(Datum value, Oid type);
 

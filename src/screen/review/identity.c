@@ -126,11 +126,15 @@ RaReview *
 ra_review_of_payment(RaScreen *screen)
 {
 	const RaPlacement *placement = screen->rs->fs.placement;
-	RaReview   *own = screen->replaced != NULL ?
-		ra_review_of_key(screen->stream_id, ra_replaced_key(screen)) : NULL;
+	RaReview   *own = NULL;
 	RaReview   *found = NULL;
 	RaTermsKind kind;
 
+	/* a stream with only limits has no reviews, and the digest costs more than finding that out */
+	if (screen->decision != RA_REVIEW && !ra_had_any_review(screen->stream_id))
+		return NULL;
+	if (screen->replaced != NULL)
+		own = ra_review_of_key(screen->stream_id, ra_replaced_key(screen));
 	if (own != NULL && stops_row(own, screen))
 		return own;
 	if (screen->question.at_payout && screen->decision == RA_APPROVE)

@@ -10,15 +10,11 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
-#include "access/stratnum.h"
-#include "access/table.h"
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
-#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/timestamp.h"
@@ -41,9 +37,6 @@
 #include "screen/row/query.h"
 #include "screen/row/setup.h"
 #include "screen/row/statements.h"
-
-/* The column of table review that begins its primary key */
-#define REVIEW_STREAM_ID 1
 
 /* The latest transaction that has called ra_review_expect() */
 static FullTransactionId expecting = {0};
@@ -102,7 +95,8 @@ ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judg
 	char	   *key;
 
 	if ((rs != NULL && rs->broken == NULL ? !rs->has_reviews : !ra_has_reviews(stream_id)) ||
-		ra_version_differs() || (stream = ra_read_stream(stream_id, NULL)) == NULL ||
+		ra_version_differs() || !ra_had_any_review(stream_id) ||
+		(stream = ra_read_stream(stream_id, NULL)) == NULL ||
 		(key = ra_stored_key(stream, row)) == NULL ||
 		(review = ra_review_of_key(stream_id, key)) == NULL)
 		return;
@@ -518,23 +512,8 @@ defer_alert(RaRuling *screened, RaAlertDraft *draft)
 static bool
 may_have_review(int32 stream_id)
 {
-	Relation	rel;
-	ScanKeyData key;
-	SysScanDesc scan;
-	bool		found;
-
 	/* row/gate.c lets no change pass that a review could concern */
-	if (ra_version_differs())
-		return false;
-	if (ra_has_reviews(stream_id))
-		return true;
-	rel = table_open(ra_extension_relid("review"), AccessShareLock);
-	ScanKeyInit(&key, REVIEW_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
-	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, NULL, 1, &key);
-	found = systable_getnext(scan) != NULL;
-	systable_endscan(scan);
-	table_close(rel, AccessShareLock);
-	return found;
+	return !ra_version_differs() && (ra_has_reviews(stream_id) || ra_any_review(stream_id));
 }
 
 /* Does the row have a review in this state? */

@@ -29,12 +29,41 @@
 #include "features/eval/identity.h"
 #include "screen/review/review_table.h"
 
+/* The column of table review that begins its primary key */
+#define REVIEW_STREAM_ID 1
+
 static RaReview *find_by_key(int32 stream_id, const char *key, StrategyNumber strategy,
 							 RegProcedure comparison);
 static RaReview *read_review(HeapTuple tuple, TupleDesc desc);
 static RaReview *read_verdict(HeapTuple tuple, TupleDesc desc);
 static Datum value_of(HeapTuple tuple, TupleDesc desc, const char *name);
 static Datum digest_in(Datum terms, int padding);
+
+bool
+ra_any_review(int32 stream_id)
+{
+	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
+	ScanKeyData key;
+	SysScanDesc scan;
+	bool		found;
+
+	ScanKeyInit(&key, REVIEW_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
+	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 1, &key);
+	found = systable_getnext(scan) != NULL;
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return found;
+}
+
+bool
+ra_had_any_review(int32 stream_id)
+{
+	static int32 found_in = 0;
+
+	if (found_in != stream_id && ra_any_review(stream_id))
+		found_in = stream_id;
+	return found_in == stream_id;
+}
 
 RaReview *
 ra_review_of_key(int32 stream_id, const char *key)

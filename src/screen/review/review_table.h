@@ -35,6 +35,12 @@ typedef struct RaReview
 	bool		is_ours;		/* true if this transaction wrote the review's current version */
 } RaReview;
 
+/* Does the stream have any review, in whatever state? */
+extern bool ra_any_review(int32 stream_id);
+
+/* The same for skipping lookups: once it has returned true, it may do so without looking */
+extern bool ra_had_any_review(int32 stream_id);
+
 /* Return the latest review under this key, or NULL */
 extern RaReview *ra_review_of_key(int32 stream_id, const char *key);
 

@@ -13,6 +13,7 @@
 
 #include "base/compat.h"
 #include "features/eval/identity.h"
+#include "rules/score/lifecycle.h"
 #include "screen/row/key.h"
 
 char *
@@ -39,12 +40,13 @@ ra_stored_key(const RaStreamRow *stream, TupleTableSlot *row)
 char *
 ra_format_key(TupleDesc desc, Datum *values, bool *nulls)
 {
-	int			level = ra_settings_enter();
+	Oid			type = TupleDescAttr(desc, 0)->atttypid;
+	int			level = desc->natts == 1 && ra_is_plain_type(type) ? -1 : ra_settings_enter();
 	char	   *text = "";
 	Oid			output;
 	bool		varlena;
 
-	getTypeOutputInfo(TupleDescAttr(desc, 0)->atttypid, &output, &varlena);
+	getTypeOutputInfo(type, &output, &varlena);
 	if (desc->natts > 1)
 		text = OidOutputFunctionCall(F_RECORD_OUT,
 									 HeapTupleGetDatum(heap_form_tuple(desc, values, nulls)));
