@@ -29,7 +29,7 @@
  * relcache invalidations tell us when to look whether it is still there.
  *
  * Batch size.  A batch has whatever was committed while the worker was busy or asleep.  Only events
- * that cannot raise an alert leave it asleep for long (capture/waking.c).
+ * that cannot raise an alert, or that a screen has checked, leave it asleep (capture/waking.c).
  *
  * Errors.  An error in a batch is logged, and the batch is tried again after a
  * pause that grows to ten seconds; the process stays.  Only FATAL ends it.

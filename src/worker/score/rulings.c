@@ -8,7 +8,8 @@
  *
  * 1. The rules are of the same version.
  * 2. The row is as it was screened, or differs only in columns that cannot make a rule fire.  That
- *	  is the usual case of an outcome that an UPDATE sets a moment later.
+ *	  is the usual case of an outcome that an UPDATE sets a moment later, and of the screen's own
+ *	  result (screen/screening.c).
  * 3. The features that the screen has used still have the same values (rules/score/basis.h).  They
  *	  are computed only from the windows that another row may have changed meanwhile
  *	  (features/update/overlap.c), so most payments make the worker read no window.
