@@ -137,11 +137,12 @@ DELETE FROM alert WHERE event_key::int < -2000;
 VACUUM ANALYZE;
 CALL measure(2000, true);
 
--- claim: each call has its usual result, and reads less than 200 rows more than with 2,000 reviews
+-- claim: each call has its usual result, and reads less than 100 rows more than with 2,000 reviews and the same plans
 SELECT call, string_agg(DISTINCT result, ' '), count(*),
-       CASE WHEN max(rows) FILTER (WHERE reviews = 20000) < min(rows) + 200 THEN 'steady'
+       CASE WHEN bool_and(rows < fewer + 100) THEN 'steady'
             ELSE string_agg(format('%s %s %s: %s', reviews, analyzed, plans, rows), ', ' ORDER BY analyzed, plans, reviews) END
-  FROM cost GROUP BY step, call ORDER BY step;
+  FROM (SELECT *, first_value(rows) OVER (PARTITION BY step, analyzed, plans ORDER BY reviews) AS fewer FROM cost) c
+ GROUP BY step, call ORDER BY step;
 
 -- claim: the work of figures() does not grow with the square of the attempts that have one key
 INSERT INTO refused_event (stream_id, stream, event_key, event_time, refused_at, rules, event)

@@ -225,7 +225,7 @@ append_any(Condition *where, const RaFeatureSet *fs, AttrNumber column, const Li
 		Datum		value = ra_row_value(fs, lfirst(lc), given, &isnull);
 		bool		skip = isnull;
 
-		/* the planner would count the rows of a repeated value again, and prefer to scan the table */
+		/* the planner would count a repeated value's rows again, and prefer to scan the table */
 		for (int i = 0; i < values->nelems && !skip; i++)
 			skip = datumIsEqual(values->dvalues[i], value, values->typbyval, values->typlen);
 		if (!skip)

@@ -8,8 +8,8 @@
  * (refused_rows.c) and are merged in.
  *
  * A query reads the rest: entities without an index, computed ones that scan_linked() cannot read,
- * virtual generated columns, and everything in a SERIALIZABLE transaction.  When a batch misses many
- * windows, one query reads many entities.
+ * virtual generated columns, and everything in a SERIALIZABLE transaction.  When a batch misses
+ * many windows, one query reads many entities.
  *
  * If other nodes may have rows of the entities, a query runs there too (ra_gather_hook).
  *
@@ -786,9 +786,9 @@ open_scans(RaTableRows *rows, const RaRebuild *rebuilds, int64 lower, int64 uppe
 }
 
 /*
- * Read all rows of entities that a reference leads to, such as the transfers of an owner's accounts,
- * with one index scan.  They come in no order, so this gives up if they exceed a portion.  Returns
- * false if a query is needed.
+ * Read all rows of entities that a reference leads to, such as the transfers of an owner's
+ * accounts, with one index scan.  They come in no order, so this gives up if they exceed a portion.
+ * Returns false if a query is needed.
  */
 static bool
 scan_linked(RaTableRows *rows, const RaRebuild *rebuilds, int64 lower, int64 upper)

@@ -292,7 +292,8 @@ ra_probe_keys(const RaReference *reference, Node *expr, Datum array, ArrayBuildS
 	while ((row = ra_scan_next(scan)) != NULL)
 	{
 		if (!row->nulls[0])
-			(void) accumArrayResult(keys, row->values[0], false, keys->element_type, keys->mcontext);
+			(void) accumArrayResult(keys, row->values[0], false, keys->element_type,
+									keys->mcontext);
 	}
 	ra_scan_end(scan);
 	ra_check_read("reference ", reference->name, 0, ra_pages_accessed() - pages);

@@ -257,7 +257,8 @@ as_gate_stores(const RaFeatureSet *fs, Jsonb *event)
 	{
 		if (token == WJB_VALUE && value.type == jbvString)
 		{
-			text	   *given = cstring_to_text_with_len(value.val.string.val, value.val.string.len);
+			text	   *given = cstring_to_text_with_len(value.val.string.val,
+														 value.val.string.len);
 
 			value.val.string.val = TextDatumGetCString(
 				DirectFunctionCall2(btrim, PointerGetDatum(given), CStringGetTextDatum(" \t\r\n")));

@@ -7,8 +7,8 @@
  *
  * While a time is set, in_list() calls this file.  Each list is read once, with all versions of its
  * entries (see sql/install/lists/list_history.sql), into an array sorted by value.  The array is
- * kept until the backtest ends.  For the first value that is looked up, only its own current entry is
- * read, because the explanation of one event needs no more.  Tables are read as in list.c.
+ * kept until the backtest ends.  For the first value that is looked up, only its own current entry
+ * is read, because the explanation of one event needs no more.  Tables are read as in list.c.
  */
 #include "postgres.h"
 

@@ -23,6 +23,7 @@ Datum
 ra_major_units(PG_FUNCTION_ARGS)
 {
 	FmgrInfo   *output = fcinfo->flinfo->fn_extra;
+	int			digits;
 	Numeric		unit;
 
 	if (output == NULL)
@@ -35,7 +36,8 @@ ra_major_units(PG_FUNCTION_ARGS)
 		fmgr_info_cxt(function, output, fcinfo->flinfo->fn_mcxt);
 		fcinfo->flinfo->fn_extra = output;
 	}
-	unit = int64_div_fast_to_numeric(1, minor_digits(OutputFunctionCall(output, PG_GETARG_DATUM(1))));
+	digits = minor_digits(OutputFunctionCall(output, PG_GETARG_DATUM(1)));
+	unit = int64_div_fast_to_numeric(1, digits);
 	return DirectFunctionCall2(numeric_mul, PG_GETARG_DATUM(0), NumericGetDatum(unit));
 }
 

@@ -83,9 +83,11 @@ ra_load_lifecycle(RaLoader *loader)
 	if (loader->options.has_lifecycle || loader->uses != NULL)
 		parties = ra_load_option(loader, "parties", loader->options.parties, RA_EXPR_ENTITY);
 	if (currency_column != NULL && !currency_column->attgenerated &&
-		(loader->options.has_lifecycle || (loader->uses != NULL && loader->options.currency != NULL)))
+		(loader->options.has_lifecycle ||
+		 (loader->uses != NULL && loader->options.currency != NULL)))
 		currency = ra_load_option(loader, "currency",
-								  quote_identifier(NameStr(currency_column->attname)), RA_EXPR_ENTITY);
+								  quote_identifier(NameStr(currency_column->attname)),
+								  RA_EXPR_ENTITY);
 	if (!loader->options.has_lifecycle)
 		return;
 	life->declared = true;
