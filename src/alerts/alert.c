@@ -26,7 +26,8 @@
  *
  * An event with hits (hits.c) joins only an alert that has all of them, so an alert's hits never
  * change while an analyst reads them.  If an event is scored again and has a hit that it has not
- * had before, it leaves its alert, and is treated like a new event.
+ * had before, it leaves its alert, and is treated like a new event.  So does a payment that takes
+ * a second entity over a limit, because a referenced row has changed.
  *
  * The worker must not wait for an analyst who keeps an alert locked: such an alert is passed
  * over (SKIP LOCKED), and the event raises one of its own.
@@ -118,6 +119,7 @@ static bool finds(Relation table, Relation index, Snapshot snapshot, ScanKey key
 static bool take_open_alert(Draft *draft, Relation alerts, Snapshot snapshot, TupleTableSlot *slot);
 static Datum column_of(HeapTuple tuple, TupleDesc desc, const char *name);
 static void look_up_pairs(void);
+static void look_up_entities(void);
 static void look_up(void);
 static void take_back_revised(void);
 static void read_open_alert(Draft *draft, HeapTuple tuple, TupleDesc desc);
@@ -262,6 +264,12 @@ ra_alert_may_add_rules(Draft *draft)
 }
 
 void
+ra_alert_follow_entity(Draft *draft)
+{
+	draft->follows = true;
+}
+
+void
 ra_alert_identify(Draft *draft, const RaRuleSet *rs, const RaRow *row)
 {
 	char	   *key = ra_key_text(&rs->fs, row);
@@ -321,6 +329,7 @@ write_drafts(bool search, bool notify)
 	if (search)
 	{
 		look_up_pairs();
+		look_up_entities();
 		look_up();
 		take_back_revised();
 	}
@@ -598,6 +607,43 @@ look_up_pairs(void)
 	}
 }
 
+/* Let the events that follow their entity leave an alert that is about a former one */
+static void
+look_up_entities(void)
+{
+	static SPIPlanPtr plan = NULL;
+	static TupleDesc columns = NULL;
+	RaRows		rows;
+
+	ra_rows_begin(&rows, &columns, ndrafts, 7,
+				  (Oid[]) {INT4OID, INT4OID, TEXTOID, TIMESTAMPTZOID, TEXTOID, TEXTOID, INT8OID});
+	for (int i = 0; i < ndrafts; i++)
+	{
+		const Draft *draft = drafts[i];
+
+		if (!draft->known && draft->follows)
+			ra_rows_add(&rows, (Datum[]) {Int32GetDatum(i), Int32GetDatum(draft->stream_id),
+						draft->id, TimestampTzGetDatum(draft->time), draft->lead_rule,
+						draft->entity, Int64GetDatum(draft->entity_hash)});
+	}
+	if (rows.n == 0)
+		return;
+	ra_rows_by_index(&rows, &plan, "SELECT d.n FROM unnest($1) AS d (n int, stream_id int,"
+					 " event_id text, event_time timestamptz, lead_rule text, entity text,"
+					 " hash bigint) JOIN risk_alert.alert_event e"
+					 " USING (stream_id, event_id, event_time)"
+					 " JOIN risk_alert.alert a USING (alert_id, lead_rule) WHERE e.wait = 0"
+					 " AND a.entity <> d.entity AND (a.entity_hash = d.hash) IS NOT TRUE",
+					 SPI_OK_SELECT);
+	for (uint64 i = 0; i < SPI_processed; i++)
+	{
+		bool		isnull;
+		Datum		n = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1, &isnull);
+
+		drafts[DatumGetInt32(n)]->new_pair = true;
+	}
+}
+
 /* Which events are known, and which open alerts take the others in?  These are locked. */
 static void
 look_up(void)
@@ -761,7 +807,7 @@ take_back_revised(void)
 		ra_alerts_uncount(&left);
 }
 
-/* Copy an alert into the draft, from the first columns of a row that have these names */
+/* Copy an alert into the draft.  Columns are found by name, and the first match counts. */
 static void
 read_open_alert(Draft *draft, HeapTuple tuple, TupleDesc desc)
 {

@@ -50,6 +50,9 @@ extern void ra_alert_may_escalate(RaAlertDraft *draft);
 /* The same for the result of only some rules, which also counts if it has a further rule */
 extern void ra_alert_may_add_rules(RaAlertDraft *draft);
 
+/* Treat the draft as a new event if its alert is of the same rule, but about another entity */
+extern void ra_alert_follow_entity(RaAlertDraft *draft);
+
 /* Let the draft stand for the event with this row's key and time.  Call in a trial. */
 extern void ra_alert_identify(RaAlertDraft *draft, const RaRuleSet *rs, const RaRow *row);
 

@@ -62,6 +62,7 @@ struct RaAlertDraft
 	bool		snoozed;		/* true if a snooze suppresses the alert */
 	bool		revises;		/* true if it may revise an earlier result; see ra_alert_may_revise() */
 	bool		stays;			/* true if only a stricter decision takes the event out of a resolved alert */
+	bool		follows;		/* true if the entity may be new; see ra_alert_follow_entity() */
 	bool		partial;		/* true if it may add rules to the event's result; see ra_alert_may_add_rules() */
 	Datum		key;			/* the event's key; this and the following Datums are text unless noted */
 	Datum		id;

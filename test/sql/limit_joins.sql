@@ -134,9 +134,32 @@ SELECT FROM create_limit('lt', 'typo', 'card', within => '1 day', maximum => 100
 SELECT FROM create_limit('lt', 'net', 'card', 'amount', '1 day', 100000, filter => $$amount <> 0 AND currency = 'EUR'$$);
 
 SET client_min_messages = error;
+
+-- claim: each owner whom one payment takes over the limit gets an alert, whether the earlier alert is open or resolved
+CREATE TABLE lw_accounts (id int PRIMARY KEY, owner int, name text);
+CREATE TABLE lw (id int PRIMARY KEY, account int, amount numeric, at timestamptz NOT NULL DEFAULT now());
+CREATE INDEX ON lw_accounts (owner);
+CREATE INDEX ON lw (account, at);
+INSERT INTO lw_accounts SELECT n, n FROM generate_series(1, 4) n;
+SELECT FROM watch('lw', 'at', amount => 'amount') s, create_reference(s, 'payer', 'lw_accounts', 'payer.id = event.account') r;
+SELECT FROM create_limit('lw', 'daily', 'payer.owner', 'amount', '1 day', 1000);
+SELECT FROM alter_screen('lw', timeout => '1 minute');
+INSERT INTO lw VALUES (1, 1, 400), (2, 2, 900), (3, 3, 950), (4, 4, 980);
 SELECT drain();
-SELECT unwatch('lj'), unwatch('lt'), unwatch('lm');
-DELETE FROM risk_alert.alert WHERE stream IN ('lj', 'lm');
+UPDATE lw_accounts SET owner = 2 WHERE id = 1;
+SELECT drain();
+UPDATE lw_accounts SET owner = 3 WHERE id = 1;
+SELECT drain();
+SELECT FROM resolve_alerts(ARRAY(SELECT alert_id FROM alerts WHERE stream = 'lw'), 'false_positive');
+UPDATE lw_accounts SET owner = 4 WHERE id = 1;
+SELECT drain();
+UPDATE lw_accounts SET owner = 4, name = 'the same owner' WHERE id = 1;
+SELECT drain();
+SELECT entity, status, reason FROM alerts WHERE stream = 'lw' ORDER BY alert_id;
+
+SELECT drain();
+SELECT unwatch('lj'), unwatch('lt'), unwatch('lm'), unwatch('lw');
+DELETE FROM risk_alert.alert WHERE stream IN ('lj', 'lm', 'lw');
 DELETE FROM risk_alert.refused_event WHERE stream = 'lj';
 DROP SCHEMA joins CASCADE;
 DROP ROLE lj_admin;

@@ -35,6 +35,7 @@ typedef struct RaBatchEvent
 	bool		within_limits;	/* true if the row could not be measured, but passed the limits once
 								 * it was stored */
 	bool		limits_only;	/* true if only limits are evaluated, since what they count may have changed */
+	bool		rejoined;		/* true if it is scored because a referenced row has changed */
 	bool		released;		/* true for an UPDATE that turns a draft or void row into a payment */
 	bool		arrived;		/* true for an INSERT of a new row, which goes behind all rows of equal time */
 	bool		reinserted;		/* true for an INSERT of a row that its transaction has deleted,

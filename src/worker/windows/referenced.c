@@ -207,7 +207,7 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 
 		/* the windows may or may not hold this row already; see overtaken.c */
 		event->xid = ra_as_of(snapshot).next - 1;
-		event->usable = event->again = true;
+		event->usable = event->again = event->rejoined = true;
 		event->op = RA_OP_UPDATE;
 		event->old = event->row = *row;
 		event->score = event->unchecked = event->limits_only = is_limited;
