@@ -7,10 +7,9 @@
  * and defaults are compiled.  This file caches that state across batches, until an invalidation
  * arrives for the table, or for a function or type that its expressions may use.  Rows are inserted
  * with ExecSimpleRelationInsert(), as in logical replication, which handles constraints, generated
- * columns and all indexes, including those that users added.
+ * columns and all indexes, including those that users added.  A single row is updated likewise.
  *
- * If users have added triggers or rewrite rules to the table, an INSERT statement is used instead.
- * A single row is updated in the same way.
+ * If users have added triggers or rewrite rules to the table, a statement is used instead.
  *
  * With a statement for each batch, an alert takes a fifth longer in "bench/run latency".
  */

@@ -728,7 +728,7 @@ wait_for_work(long ms)
 	if (pg_atomic_exchange_u32(&my_share->look_later, 0) != 0)
 		ms = Min(ms, RA_LATER_MS);
 
-	/* waiting for a lock, as for extending a table, has reset the latch if it was set meanwhile */
+	/* a lock wait resets the latch, so a wake-up during it shows only in look_now */
 	if (pg_atomic_read_u32(&my_share->look_now) != 0)
 		ms = 0;
 	pg_atomic_write_u64(&my_share->wakes_at, TimestampTzPlusMilliseconds(now, ms));

@@ -96,6 +96,15 @@ INSERT INTO ck_types VALUES (1, '2024-01-01 10:00', 'Ann', '5'), (2, '2024-01-01
 SELECT FROM watch('ck_types', 'at', name => 'ck_types'), unnest('{mail,x}'::text[]) e, create_limit('ck_types', 'by_' || e, e, NULL, '1 day', 1);
 SELECT name, event_key, used FROM check_limits('ck_types', '2024-01-01 10:30');
 
-SELECT FROM unnest('{ck_pay,ck_days,ck_life,ck_busy,ck_types}'::text[]) s, unwatch(s);
+-- claim: an amount is not computed for a row that the filter leaves out, nor a maximum for one before the range
+CREATE TABLE ck_fails (id int PRIMARY KEY, at timestamptz NOT NULL, card int, amount numeric, n int);
+INSERT INTO ck_fails VALUES (1, '2024-01-01 10:00', 1, 10, 0), (2, '2024-01-01 11:00', 1, 10, 1);
+SELECT FROM watch('ck_fails', 'at', name => 'ck_fails');
+SELECT FROM create_limit('ck_fails', 'shares', 'card', 'amount / n', '1 day', 5, filter => 'n <> 0');
+SELECT name, event_key, round(used) FROM check_limits('ck_fails');
+SELECT FROM create_limit('ck_fails', 'parts', 'card', 'amount', '1 day', '5 / n');
+SELECT name, event_key, round(used) FROM check_limits('ck_fails', '2024-01-01 10:30') ORDER BY 1;
+
+SELECT FROM unnest('{ck_pay,ck_days,ck_life,ck_busy,ck_types,ck_fails}'::text[]) s, unwatch(s);
 DELETE FROM risk_alert.alert WHERE stream LIKE 'ck\_%';
 DROP SCHEMA check_limits CASCADE;

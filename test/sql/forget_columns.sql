@@ -54,7 +54,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         accepted_cause: name; lapse: name state level reported; api_key: hash;
         clearance: version; snooze: pairs; case_file: outcome; case_change: action;
         review: state on_timeout parties terms used_by; unfiled_verdict: state decision;
-        stream_option: on_review_timeout; confirmed_event: key_digest; party_action: lifted'),
+        stream_option: on_review_timeout currency_code; confirmed_event: key_digest; party_action: lifted'),
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;

@@ -165,6 +165,22 @@ DELETE FROM risk_alert.alert WHERE stream IN ('rs_all', 'rs_few');
 DROP TABLE rs_all, rs_few;
 DROP FUNCTION rs_rule, rs_measure;
 
+-- claim: that also works if the entity is a domain over an enum, which has no equality of its own
+CREATE TYPE rs_kind AS ENUM ('a', 'b');
+CREATE DOMAIN rs_domain AS rs_kind;
+CREATE TABLE rs_enum (id int PRIMARY KEY, kind rs_domain, at timestamptz);
+INSERT INTO rs_enum SELECT n, (enum_range(NULL::rs_kind))[1 + n % 2], '2020-01-01'::date + n FROM generate_series(1, 6) n;
+SET client_min_messages = error;
+SELECT FROM risk_alert.watch('rs_enum', 'at') s, risk_alert.create_feature(s, 'n', 'kind', 'count(*)', '30 days');
+SELECT FROM risk_alert.create_rule('rs_enum', 'third', 'n = 3', 60);
+SELECT scored, raised FROM risk_alert.rescan('rs_enum', 'id = 6');
+SELECT FROM risk_alert.unwatch('rs_enum');
+RESET client_min_messages;
+DELETE FROM risk_alert.alert WHERE stream = 'rs_enum';
+DROP TABLE rs_enum;
+DROP DOMAIN rs_domain;
+DROP TYPE rs_kind;
+
 DROP VIEW rs_alerts;
 SELECT FROM risk_alert.unwatch('rs_customers');
 SELECT count(risk_alert.unwatch(s)) FROM unnest('{rs_live,rs_missed}'::text[]) s;

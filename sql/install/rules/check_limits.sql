@@ -30,7 +30,7 @@ BEGIN
      WHERE c.place = 1;
     source := format('%s AS event, LATERAL %s AS x (%s)', risk_alert_internal._qualified(s.relation), risk_alert_internal._with_references(
         s, 'event', format('%s, %s AS applies, %s AS complete, (%s)::numeric AS maximum, %s AS counts, (%s)::numeric AS value, %s AS restarts',
-                           entity, applies, l.complete, maximum, COALESCE(counted.filter, 'true'), COALESCE(f.value, '1'),
+                           entity, applies, l.complete, maximum, format('(%s) AND (%s)', l.filter, COALESCE(counted.filter, 'true')), COALESCE(f.value, '1'),
                            COALESCE(restarts, 'false')), NULL), parts);
     IF f.since LIKE 'payment in %' THEN
         RETURN format('SELECT (%s)::text, event.%I::timestamptz, COALESCE(x.value, 0), x.maximum FROM %s WHERE event.%2$I >= $1 AND event.%2$I < $2'
@@ -44,7 +44,8 @@ BEGIN
                CASE WHEN x.counts AND num_nulls(%1$s) = 0 THEN CASE x.value WHEN 'Infinity' THEN 1e1000 WHEN '-Infinity' THEN -1e2000
                                                                             WHEN 'NaN' THEN 1e3000 ELSE x.value END END AS value,
                CASE WHEN event.%2$I >= $1 AND x.applies THEN LEAST((%5$s)::timestamptz, event.%2$I) END AS since,
-               CASE WHEN x.applies THEN x.complete END AS complete, CASE WHEN x.applies THEN x.maximum END AS maximum
+               CASE WHEN event.%2$I >= $1 AND x.applies THEN x.complete END AS complete,
+               CASE WHEN event.%2$I >= $1 AND x.applies THEN x.maximum END AS maximum
           FROM %6$s$sql$, regexp_replace(parts, '\me', 'x.e', 'g'), s.event_time, key,
         (SELECT string_agg('event.' || o, ', ') FROM unnest(risk_alert_internal._event_order(s, '')) o),
         (risk_alert_internal._window_bounds(s, f)).since, source);

@@ -233,8 +233,10 @@ append_any(Condition *where, const RaFeatureSet *fs, AttrNumber column, const Li
 	}
 	where->types[where->n] = get_array_type(type);
 	where->values[where->n++] = makeArrayResult(values, CurrentMemoryContext);
-	appendStringInfo(&where->sql, "t.%s %s ANY ($%d)",
+	appendStringInfo(&where->sql, "t.%s::%s %s ANY ($%d)",
 					 quote_identifier(get_attname(fs->relid, column, false)),
+					 format_type_extended(getBaseType(get_atttype(fs->relid, column)), -1,
+										  FORMAT_TYPE_TYPEMOD_GIVEN | FORMAT_TYPE_FORCE_QUALIFY),
 					 ra_equality_operator(type), where->n);
 }
 

@@ -106,6 +106,7 @@ typedef struct EntityScans
 	RaScanPlan *plan;			/* plan of the index scans; NULL until it is needed */
 	int		   *positions;		/* column positions for this plan; see RaTableRows.positions */
 	AttrNumber	link;			/* the RaEntityFilter.link of this plan; statistics may change it */
+	Oid			link_operator;	/* likewise */
 	bool		on_disk;		/* true if the latest read had to wait for storage */
 } EntityScans;
 
@@ -840,15 +841,16 @@ plan_scans(const RaTableRows *rows)
 	const RaEntity *entity = rows->entity;
 	EntityScans *how = &plans_get(fs)->scans[2 * (entity - fs->entities) + rows->narrow];
 	AttrNumber	link = rows->filter != NULL ? rows->filter->link : 0;
+	Oid			link_operator = link != 0 ? rows->filter->link_operator : InvalidOid;
 	List	   *conditions = NIL;
 	Bitmapset  *columns = NULL;
 	MemoryContext caller;
 
-	if (how->plan != NULL && how->link == link)
+	if (how->plan != NULL && how->link == link && how->link_operator == link_operator)
 		return how;
 	caller = MemoryContextSwitchTo(fs->cxt);
 	if (link != 0)
-		conditions = list_make1(ra_scan_any(column_var(fs, link), rows->filter->link_operator));
+		conditions = list_make1(ra_scan_any(column_var(fs, link), link_operator));
 	for (int i = 0; i < entity->columns.n && link == 0; i++)
 		conditions = lappend(conditions,
 							 make_condition(fs, entity->columns.attnos[i], BTEqualStrategyNumber));
@@ -863,6 +865,7 @@ plan_scans(const RaTableRows *rows)
 		columns = bms_add_member(columns, fs->captured[i]);
 	how->plan = ra_scan_plan(fs->relid, conditions, columns, link == 0 ? fs->time_attno : 0, false);
 	how->link = link;
+	how->link_operator = link_operator;
 	MemoryContextSwitchTo(caller);
 	return how;
 }

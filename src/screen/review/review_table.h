@@ -38,7 +38,7 @@ typedef struct RaReview
 /* Does the stream have any review, in whatever state? */
 extern bool ra_any_review(int32 stream_id);
 
-/* The same for skipping lookups: once it has returned true, it may do so without looking */
+/* Like ra_any_review(), but remembers a true result, which may therefore be stale */
 extern bool ra_had_any_review(int32 stream_id);
 
 /* Return the latest review under this key, or NULL */

@@ -195,13 +195,13 @@ static int
 find_quiet_events(const RaRuleSet *rs)
 {
 	bool		any_active = false;
-	int			paced = rs->rescored == NIL ? RA_PACED : 0;
+	int			paced = rs->rescored == NIL && !rs->has_warnings ? RA_PACED : 0;
 
 	/* other nodes wait for the events of shared entities, so none of them is quiet */
 	if (ra_has_shared(&rs->fs))
 		return 0;
 	if (rs->audit_share > 0 || rs->nwaits > 0)
-		return rs->rescored == NIL ? RA_PACED | RA_QUIET_CHANGES : 0;
+		return rs->rescored == NIL ? paced | RA_QUIET_CHANGES : 0;
 	for (int i = 0; i < rs->nrules; i++)
 		any_active |= rs->rules[i].status == RA_RULE_ACTIVE;
 	return paced | (rs->has_warnings ? 0 : RA_QUIET_SCREENED) |
@@ -532,6 +532,8 @@ ra_scoring_draft(RaStream *stream, const RaBatchEvent *event, const RaScore *sco
 				ra_alert_may_revise(draft);
 			if (renews)
 				ra_alert_renew(draft);
+			else if (event->rejoined)
+				ra_alert_follow_entity(draft);
 
 			/*
 			 * Identify the row as the screen's alert does, since an UPDATE may have changed its key

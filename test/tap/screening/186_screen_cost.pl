@@ -375,6 +375,10 @@ ok(wakes_busy_worker(q{UPDATE orders SET status = 'paid' WHERE id = 0}), 'and a 
 is(sql(q{BEGIN; INSERT INTO orders VALUES (4, 4, 600);
 	SELECT state, alert_id IS NOT NULL FROM risk_alert.reviews WHERE event_key = '4'; COMMIT}),
 	'waiting|t', 'a payment that waits in its row has its review and alert when it commits');
+sql(q{SET client_min_messages = error; SELECT risk_alert.create_limit('transfers', 'all', '', 'amount', '1 day', 1e6, warn_at => 0.8);
+SELECT risk_alert.alter_screen('transfers', timeout => '1 min'); INSERT INTO transfers VALUES (2, 1)});
+settle($node);
+ok(wakes_busy_worker('INSERT INTO transfers VALUES (3, 1)'), 'a screened row wakes a busy worker if only that can warn of a limit');
 sql(q{SELECT risk_alert.unwatch('orders', force => true), risk_alert.unwatch('transfers', force => true)});
 
 
