@@ -175,8 +175,9 @@ is(join("\n", @long), '', 'lines of at most 120 columns');
 my @naming = grep { slurp_file($_) =~ /risk_alert\\?\.over_limit\\?\([^)]/ }
   split /\n/, `find src sql/install console/routes console/web/src -type f \\( -name '*.[ch]' -o -name '*.sql' -o -name '*.ts*' \\)`;
 is( join(' ', sort @naming),
-	'sql/install/migrate/limits.sql sql/install/rules/kinds.sql sql/install/rules/limit_parts.sql sql/install/rules/limits.sql '
-	  . 'src/capture/stream.c',
-	"only these files know the text of a limit: to convert an old one, record its kind, write it, declare it, and find it");
+	'console/web/src/pages/alert/Why.tsx sql/install/migrate/limits.sql sql/install/rules/kinds.sql sql/install/rules/limit_parts.sql '
+	  . 'sql/install/rules/limits.sql sql/install/rules/try_limit.sql src/capture/stream.c',
+	'only these files know the text of a limit: to describe a dropped one, convert an old one, record its kind, write it, '
+	  . 'declare it, replay it, and find it');
 
 done_testing();
