@@ -304,7 +304,7 @@ await run({
 
     const bob = await logIn('bob', `/alerts/${id}`);
 
-    await panel(bob, 'Event').getByText(sql("SELECT to_char(at, 'YYYY, HH24:MI:SS') || ' UTC' FROM logins")).waitFor();
+    await panel(bob, 'Event').getByText(sql("SELECT to_char(at, ', HH24:MI:SS') || ' UTC' FROM logins")).waitFor();
     await panel(bob, 'Event').getByRole('link', { name: '198.51.100.7', exact: true }).click();
     await panel(bob, 'Lists with this value').getByText('198.51.100.0/24').waitFor();
     await panel(bob, 'Snoozes').getByText('snoozed any for login=kim, ip=198.51.100.7').waitFor();

@@ -62,7 +62,7 @@ SELECT risk_alert.drop_screen('orders');
 INSERT INTO orders VALUES (6, '$ann', 3, 30, now())});
 drain($node);
 
-my $all = 'alert alert_change failed_evaluation list_change list_entry list_past refused_event rule_stat snooze';
+my $all = 'alert alert_change alert_event failed_evaluation list_change list_entry list_past refused_event rule_stat snooze';
 my @found = grep { !/^queue/ } split /\n/, $node->safe_psql('postgres', "SELECT found('$ann')");
 is("@found", $all, 'the value is in many places');
 

@@ -162,7 +162,7 @@ sub value
 	my ($usual, $empty, $huge) = @{ $values{$type} // [] };
 	my $value = 'NULL';
 
-	if ($type =~ /^risk_alert\./)
+	if ($type =~ /^risk_alert\./ || $type eq 'risk_alert_internal._limits')
 	{
 		$usual = "(SELECT r FROM $type r LIMIT 1)";
 		$empty = $huge = "jsonb_populate_record(NULL::$type, '{}')";
