@@ -40,6 +40,8 @@
  */
 #include "postgres.h"
 
+#include <signal.h>
+
 #include "access/twophase.h"
 #include "access/xact.h"
 #include "mb/pg_wchar.h"
@@ -719,6 +721,7 @@ wait_for_work(long ms)
 	static uint32 wait_event = 0;
 
 	TimestampTz now = GetCurrentTimestamp();
+	sigset_t	timer;
 
 	/* what others say from here on has our latch set, or can wait until then */
 	pg_atomic_write_u64(&my_share->wakes_at, TimestampTzPlusMilliseconds(now, ms));
@@ -732,8 +735,17 @@ wait_for_work(long ms)
 	if (pg_atomic_read_u32(&my_share->look_now) != 0)
 		ms = 0;
 	pg_atomic_write_u64(&my_share->wakes_at, TimestampTzPlusMilliseconds(now, ms));
+
+	/*
+	 * No timeout is active here.  But the server leaves the timer of the rules' budget running
+	 * after it is disabled, and its last signal would set our latch and begin a needless batch.
+	 */
+	sigemptyset(&timer);
+	sigaddset(&timer, SIGALRM);
+	sigprocmask(SIG_BLOCK, &timer, NULL);
 	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, ms,
 					 ra_wait_event(&wait_event, "RiskAlertWorker"));
+	sigprocmask(SIG_UNBLOCK, &timer, NULL);
 	pg_atomic_write_u64(&my_share->alive_at, GetCurrentTimestamp());
 	pg_write_barrier();
 	pg_atomic_write_u64(&my_share->wakes_at, 0);

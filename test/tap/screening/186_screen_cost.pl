@@ -369,6 +369,9 @@ sql(q{CREATE TABLE transfers (id int PRIMARY KEY, amount int, at timestamptz DEF
 SELECT risk_alert.watch('transfers', 'at'), risk_alert.create_rule('transfers', 'large', 'amount > 500', 60);
 INSERT INTO transfers VALUES (0, 1)});
 settle($node);
+my $status = '/proc/' . wait_for_worker($node) . '/status';
+wait_for { hex((slurp_file($status) =~ /^SigBlk:\s*\w{8}(\w{8})$/m)[0]) >> (sig_number('ALRM') - 1) & 1 }
+'the worker to sleep with its timer blocked, so that the last tick of a batch begins no other';
 ok(wakes_busy_worker('INSERT INTO transfers VALUES (1, 600)'), 'a row without a screen wakes even a busy worker');
 ok(wakes_busy_worker(q{INSERT INTO orders VALUES (3, 3, 600, 'paid')}), 'so does a held payment');
 ok(wakes_busy_worker(q{UPDATE orders SET status = 'paid' WHERE id = 0}), 'and a payout that no screen can stop');
