@@ -35,6 +35,9 @@ my $node = new_node(
 	extension => 0,
 	conf => "risk_alert.node_name = 'node_a'\nwal_level = logical\n");
 
+# For the files that a page's psql commands write
+my $files = PostgreSQL::Test::Utils::tempdir();
+
 # Copying a database is much cheaper than CREATE EXTENSION
 $node->safe_psql('postgres', 'CREATE DATABASE installed IS_TEMPLATE true');
 $node->safe_psql('installed', 'CREATE EXTENSION risk_alert');
@@ -237,7 +240,7 @@ sub check_commands
 		elsif ($line =~ s/^(?:sudo -u postgres )?(?=psql\b)//)
 		{
 			local %ENV = (%ENV, $node->_get_env(), PGDATABASE => 'app');
-			is(system("$line >/dev/null"), 0, "$where works");
+			is(system("cd '$files' && $line >/dev/null"), 0, "$where works");
 		}
 		else
 		{
