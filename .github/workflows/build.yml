@@ -1,4 +1,8 @@
-# Builds and tests each commit.  For a tag such as v0.7, it also publishes the images and the Debian packages.
+# Builds and tests each commit.  For a tag such as v0.7, it also publishes the Debian packages and the source archive
+# as a release, and pushes the images and the volume.  Set the repository's variable IMAGE_REGISTRY to the registry's
+# host.  For a registry other than GitHub's, also set the secret IMAGE_REGISTRY_TOKEN.
+#
+# This workflow passes actionlint, but has never run.
 name: build
 
 on:

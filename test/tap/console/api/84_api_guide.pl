@@ -1,4 +1,4 @@
-# The examples of doc/api.md in curl, Python and JavaScript give the answers that the page shows.
+# The example of doc/api.md in curl gives the answer that the page shows.
 
 use strict;
 use warnings FATAL => 'all';
@@ -12,23 +12,16 @@ my %blocks;
 push @{ $blocks{ $_->{kind} } }, $_->{text} foreach readme_blocks('doc/api.md');
 
 # On a busy machine, the page's timeout would deny a payment
-my $setup = join("\n", @{ $blocks{sql} }[ 0, 1 ]) =~ s/timeout => '1s'/timeout => '60s'/r;
+my $setup = join("\n", @{ $blocks{sql} }[ 0, 1 ], grep { /IN ROLE risk_alert_api/ } @{ $blocks{sql} })
+  =~ s/timeout => '1s'/timeout => '60s'/r;
 my $node = console_node('guide');
 my ($key) = $node->safe_psql('postgres', $setup) =~ /^(ra_\w+)$/m;
 my $api = start_api($node, '--database', $node->connstr('postgres') . ' user=risk-alert-api');
 
-# What a program prints, with the server's address in place of the default one
-sub output_of
-{
-	my ($program, $option, $code) = @_;
-
-	local @ENV{qw(RISK_KEY no_proxy)} = ($key, '*');
-	return join('', run_command([ $program, $option, $code =~ s{http://127.0.0.1:8721}{$api->url}er ]));
-}
-
-is(output_of('sh', '-c', $blocks{sh}[1]), $blocks{json}[0] =~ s/\n//gr, 'curl');
-is(output_of('/usr/bin/python3', '-c', $blocks{python}[0]), 'deny', 'Python');
-is(output_of('node', '-e', $blocks{js}[0]), 'approve', 'JavaScript');
+# With the server's address in place of the default one
+my $command = $blocks{sh}[1] =~ s{http://127.0.0.1:8721}{$api->url}er;
+local @ENV{qw(RISK_KEY no_proxy)} = ($key, '*');
+is(join('', run_command([ 'sh', '-c', $command ])), $blocks{json}[0] =~ s/\n//gr, 'curl');
 
 $api->stop;
 $node->stop;

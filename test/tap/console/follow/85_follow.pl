@@ -274,13 +274,36 @@ is(sql(q{SELECT decision FROM risk_alert.decide('payments', '{"id": "s2", "card"
 $slow->quit;
 sql(q{SELECT risk_alert.drop_rule('payments', 'shop_limit'); SELECT risk_alert.drop_feature('payments', 'sold')});
 
-# ---- the guide's trigger for an application that cannot change ----
+# ---- a trigger at the source that asks through postgres_fdw, as the manual of 0.6 showed ----
 
-my ($guide) = grep { $_->{text} =~ /CREATE FOREIGN TABLE/ } readme_blocks('doc/exact/feeds.md');
 sql('CREATE ROLE checkout LOGIN IN ROLE risk_alert_scorer; GRANT SELECT, INSERT ON payments TO checkout');
-$source->safe_psql('postgres', $guide->{text} =~ s/host '.*?'/host '@{[ $risk->host ]}', port '@{[ $risk->port ]}'/r
-	  =~ s/dbname 'risk'/dbname 'postgres'/r =~ s/sslmode 'verify-full'/sslmode 'disable'/r
-	  =~ s/password '.*?'/password_required 'false'/r =~ s/connect_timeout '2'/connect_timeout '60'/r);
+$source->safe_psql('postgres', <<'SQL', extra_params => [ '-v', 'host=' . $risk->host, '-v', 'port=' . $risk->port ]);
+CREATE EXTENSION postgres_fdw;
+CREATE SERVER risk FOREIGN DATA WRAPPER postgres_fdw
+    OPTIONS (host :'host', port :'port', dbname 'postgres', sslmode 'disable');
+CREATE USER MAPPING FOR app SERVER risk OPTIONS (user 'checkout', password_required 'false');
+CREATE FOREIGN TABLE public.risk_payments (id text, card int, amount numeric, risk_decision text)
+    SERVER risk OPTIONS (table_name 'payments');
+GRANT SELECT, INSERT ON public.risk_payments TO app;
+
+CREATE FUNCTION ask_risk() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    decision text;
+BEGIN
+    -- a retry after a failed COMMIT finds its first reservation
+    SELECT risk_decision INTO decision FROM public.risk_payments
+     WHERE id = NEW.id AND (card, amount) IS NOT DISTINCT FROM (NEW.card, NEW.amount);
+    IF decision IS NULL THEN
+        INSERT INTO public.risk_payments (id, card, amount) VALUES (NEW.id, NEW.card, NEW.amount)
+            RETURNING risk_decision INTO decision;
+    END IF;
+    IF decision = 'deny' THEN
+        RAISE 'payment denied' USING ERRCODE = 'RA001';
+    END IF;
+    RETURN NULL;
+END $$;
+CREATE TRIGGER ask_risk AFTER INSERT ON payments FOR EACH ROW EXECUTE FUNCTION ask_risk();
+SQL
 pay('f1', 20, 400);
 like(eval { pay('f2', 20, 601) } // $@, qr/payment denied/, 'through postgres_fdw, the source refuses a payment');
 sql(q{INSERT INTO payments (id, card, amount) VALUES ('f3', 20, 600)});    # as a failed COMMIT leaves it
