@@ -265,7 +265,6 @@ sql(q{CREATE INDEX ON payments (shop, at);
 	SELECT risk_alert.create_feature('payments', 'sold', 'shop', 'count(*)', '1 day');
 	SELECT risk_alert.create_rule('payments', 'shop_limit', 'sold > 1000000', 100)});
 sql($narrow->{text});
-extend_screen_timeout($risk, 'payments');
 like(run_follow(@tables), qr/^0 /, "the command accepts the guide's screen");
 my $slow = session($risk);
 answer($slow, q{BEGIN; SELECT risk_alert.decide('payments', '{"id": "s1", "card": 50, "amount": 1, "shop": 3}')});
