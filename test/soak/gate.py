@@ -22,7 +22,7 @@ SETUP = f"""
 CREATE SCHEMA gate;
 SET search_path = gate, risk_alert;
 SELECT create_gate('checkout', 'card int', '{{"card": "card"}}', expires => '2 s');
-SELECT create_limit('checkout', 'daily', 'card', 'amount', '1 day', {LIMIT});
+SELECT create_limit('checkout', 'daily', 'card, currency', 'amount', '1 day', {LIMIT});
 SELECT create_rule('checkout', 'large', 'amount > {LARGE}', decision => 'review');
 SELECT alter_stream('checkout', review_within => '3 s')"""
 

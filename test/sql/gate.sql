@@ -10,6 +10,8 @@ CREATE ROLE regress_gate_shop IN ROLE risk_alert_scorer;
 GRANT CREATE ON SCHEMA public TO regress_gate_owner;
 SET ROLE regress_gate_owner;
 SELECT create_gate('checkout', columns => 'email text, card text', parties => '{"email": "customer", "card": "card"}');
+-- claim: a limit must not add up the currencies that a gate will be sent
+SELECT FROM create_limit('checkout', 'daily', 'email', 'amount', '1 day', 1000);
 SELECT FROM create_limit('checkout', 'daily', 'email', 'amount', '1 day', 1000, filter => $$currency = 'eur'$$);
 SELECT FROM create_rule('checkout', 'large', 'amount > 700', decision => 'review');
 SELECT FROM create_rule('checkout', 'odd', 'amount = 77', decision => 'challenge');

@@ -154,7 +154,7 @@ await run({
     pay("(6, 'xi', 'shop', 9500), (7, 'xi', 'shop', 9845.5)");
     await eventually(() => alertOf(7) !== '', true);
     await ann.goto(`/alerts/${alertOf(7)}`);
-    await ann.getByText('The screen has refused this.').waitFor();
+    await ann.getByText('The screen has stopped this.').waitFor();
     await ann.getByRole('term').filter({ hasText: 'amount' }).waitFor();
     await checkBothLooks(ann);
   },

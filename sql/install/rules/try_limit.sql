@@ -190,6 +190,16 @@ BEGIN
             USING DETAIL = 'That takes the right to read its tables, and on a large one an index on the event time.',
                   HINT = format('SELECT * FROM risk_alert.backtest(%L, now() - interval ''1 day'')', stream);
     END IF;
+
+    -- A gate has no rows yet, and takes any currency that it is sent
+    IF cardinality(t.currencies) > 1 OR t."column" IS NOT NULL AND risk_alert_internal._is_gate(risk_alert_internal._table_of(stream)) THEN
+        PERFORM risk_alert_internal._refuse_limit(
+            l, format('limit "%s" would add up several currencies', limit_name),
+            format('Column %s has %s.', t."column", CASE WHEN cardinality(t.currencies) > 1 THEN left(array_to_string(t.currencies, ', '), 100)
+                                                         ELSE 'the currency of each payment' END),
+            NULL, jsonb_build_object('entity', concat_ws(', ', NULLIF(l.entity, ''), t."column")),
+            'or convert the amount; if it is converted already, have alter_limit() take that column out again');
+    END IF;
     IF (t.rows > 0) IS NOT TRUE THEN
         RETURN;
     END IF;
@@ -198,13 +208,6 @@ BEGIN
             l, format('limit "%s" would leave out most rows', limit_name), 'Their amounts are negative, and count as refunds.',
             NULL, jsonb_build_object('amount', '-(' || l.amount || ')'),
             'if it limits money out; otherwise leave these rows out by its filter');
-    END IF;
-    IF cardinality(t.currencies) > 1 THEN
-        PERFORM risk_alert_internal._refuse_limit(
-            l, format('limit "%s" would add up several currencies', limit_name),
-            format('Column %s has %s.', t."column", left(array_to_string(t.currencies, ', '), 100)),
-            NULL, jsonb_build_object('entity', concat_ws(', ', NULLIF(l.entity, ''), t."column")),
-            'or convert the amount; if it is converted already, have alter_limit() take that column out again');
     END IF;
     FOR part IN
         SELECT e.key AS name, bool_or(e.value LIKE '%_@_%' AND e.value <> lower(e.value COLLATE "C")) AS has_capitals,
