@@ -108,7 +108,9 @@ BEGIN
         'DO %L -- this discards the stream''s reviews, snoozes, alarms, running waits, cluster scope and history of versions',
         format('DECLARE rules jsonb := risk_alert.stream_rules(%1$L) - ''{key,scope,distributed_by}''::text[]; BEGIN PERFORM risk_alert.unwatch(%1$L); '
                'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
-               '%5$sPERFORM risk_alert.import_rules(%1$L, rules, true); END', s.name, successor, quote_ident(s.event_time),
+               -- the import must leave the screens as they have just been created
+               '%5$sPERFORM risk_alert.import_rules(%1$L, rules || jsonb_build_object(''screen'', '
+               'risk_alert.stream_rules(%1$L) -> ''screen''), true); END', s.name, successor, quote_ident(s.event_time),
                risk_alert_internal._column_list(CASE WHEN s.key @> key IS FALSE THEN key ELSE s.key END), screens || '; '));
 END
 $$;

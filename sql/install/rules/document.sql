@@ -85,9 +85,14 @@ CREATE FUNCTION risk_alert_internal._with_screen(definition jsonb, screens jsonb
     RETURN definition || pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object('screen', risk_alert_internal._screen_document(screens)));
 COMMENT ON FUNCTION risk_alert_internal._with_screen(jsonb, jsonb) IS 'internal: a definition with the member "screen"';
 
+-- If the table was dropped, its screen is that of the latest version.
 CREATE FUNCTION risk_alert_internal._whole_definition(s risk_alert.stream) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
-    RETURN risk_alert_internal._with_screen(risk_alert_internal._definition(s.stream_id), risk_alert_internal._screen_list(s));
+    RETURN risk_alert_internal._with_screen(
+        risk_alert_internal._definition(s.stream_id),
+        CASE WHEN risk_alert_internal._qualified(s.relation) IS NOT NULL THEN risk_alert_internal._screen_list(s)
+             ELSE (SELECT r.screens FROM risk_alert.rule_set r WHERE r.stream_id = s.stream_id AND r.screens IS NOT NULL
+                    ORDER BY r.version DESC LIMIT 1) END);
 COMMENT ON FUNCTION risk_alert_internal._whole_definition(risk_alert.stream) IS 'internal: the present definition of a stream, with its screen';
 
 -- Takes the generated objects out of a definition.  A limit gets the attributes of its rule that users can change.

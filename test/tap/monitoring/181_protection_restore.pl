@@ -50,6 +50,8 @@ ok(wait_until($node, $states, 'pay protecting', 'schema_only'), '  watching the 
 
 $node->safe_psql('postgres', dump_with('--clean', '--table=pay'));
 is($node->safe_psql('postgres', $states), 'pay off', 'a table that is restored alone is not protected');
+is($node->safe_psql('postgres', q{SELECT risk_alert.stream_rules('pay') -> 'screen'}), '{"on_deny": "skip"}',
+	'  its export still has the screen');
 $node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
 like($node->safe_psql('postgres', $remedy), qr/rescan/, '  after the remedy, its rows are still to be scored');
 $node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
