@@ -64,6 +64,26 @@ UPDATE mo_payouts SET status = 'sent' WHERE id = 9 RETURNING verdict;
 SELECT FROM install_pack('mo_payouts', 'card_payments', '{"card": "customer"}', backtest => '0');
 SELECT count(*) > 0, bool_and(aggregate ~ 'major_units') FROM features WHERE stream = 'mo_payouts' AND aggregate ~ 'cents';
 
+-- A pack adds up and compares amounts within one currency, in any spelling.  Rows without one form a group.
+CREATE TABLE public.mo_mixed (id serial PRIMARY KEY, payer int, payee int, amount numeric, in_eur numeric, currency text,
+                              at timestamptz DEFAULT now() - interval '1 hour');
+INSERT INTO mo_mixed (payer, payee, amount, in_eur, currency)
+VALUES (1, 2, 100, 100, 'EUR'), (1, 2, 20, 20, 'eur'), (1, 2, 9000, 55, 'JPY'), (1, 2, 3, 3, NULL), (2, 1, 40, 40, 'EUR'), (2, 1, 700, 4, 'JPY');
+SET client_min_messages = error;
+SELECT FROM watch('mo_mixed', 'at'), install_pack('mo_mixed', 'transfers', backtest => '0');
+SELECT c, f -> 'aml_out_48h', f -> 'aml_in_48h', f -> 'aml_sent_90d'
+  FROM unnest('{EUR,JPY,USD,NULL}'::text[]) c, LATERAL (
+       SELECT features FROM risk_assess('mo_mixed', jsonb_build_object('payer', 1, 'payee', 2, 'amount', 1, 'currency', c, 'at', now()))) a (f);
+SELECT count(*) FROM install_pack('mo_mixed', 'transfers', backtest => '0') WHERE added;
+
+-- Another column is taken as converted, and so is the amount of a stream with one currency
+SELECT FROM install_pack('mo_mixed', 'transfers', '{"amount": "in_eur"}', backtest => '0', prefix => 'converted_');
+SELECT FROM alter_stream('mo_mixed', currency => 'EUR'), install_pack('mo_mixed', 'transfers', backtest => '0', prefix => 'one_');
+SELECT feature, entity FROM features WHERE stream = 'mo_mixed' AND feature ~ '^(converted|one)_out_48h' ORDER BY 1;
+SELECT unwatch('mo_mixed');
+DROP TABLE mo_mixed;
+RESET client_min_messages;
+
 -- The declaration follows a renamed column, and keeps it from being dropped
 ALTER TABLE mo_payouts RENAME waehrung TO devise;
 SELECT currency, stream_rules(stream) -> 'currency' FROM streams WHERE stream = 'mo_payouts';

@@ -200,6 +200,21 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._hidden_pack_columns(risk_alert.stream, jsonb, jsonb, jsonb, regrole) IS
     'internal: the columns of a pack that entities and reasons cannot use';
 
+-- Returns the expression that tells the currencies of a pack's amount apart.  That is NULL unless the amount is the
+-- stream's own, and has its currency in a column of the table.  Rows with no currency form a group of their own.
+CREATE FUNCTION risk_alert_internal._pack_currency(s risk_alert.stream, amount text) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT format(CASE WHEN a.atttypid <> ALL ('{text,varchar,bpchar}'::regtype[]) THEN '%I'
+                       WHEN a.attnotnull THEN 'upper(%I)' ELSE 'COALESCE(upper(%I), '''')' END, a.attname)
+      FROM pg_attribute a LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
+     WHERE a.attrelid = s.relation AND quote_ident(a.attname) = risk_alert_internal._currency_sql(s, o)
+       AND _pack_currency.amount = COALESCE(o.amount_sql, quote_ident(o.amount), 'amount')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._pack_currency(risk_alert.stream, text) IS
+    'internal: what the entity of a pack''s feature gains if it aggregates the amount';
+
 -- Adds to a stream the pack's objects that "needed" lists, as [{"kind": ..., "name": ...}].  The SET clauses match
 -- those of export_rules(), so that the expressions are read as they were written.
 CREATE FUNCTION risk_alert_internal._add_pack_objects(stream_name text, pack jsonb, needed jsonb, mapping jsonb,
@@ -216,6 +231,7 @@ DECLARE
     s risk_alert.stream := risk_alert_internal._begin_change(stream_name, caller);
     objects CONSTANT jsonb := risk_alert_internal._pack_objects(pack);
     hidden CONSTANT text[] := risk_alert_internal._hidden_pack_columns(s, objects, needed, mapping, caller);
+    currency CONSTANT text := risk_alert_internal._pack_currency(s, mapping ->> 'amount');
     features jsonb := '{}';         -- their names in the stream
     o record;
     given jsonb;
@@ -239,6 +255,12 @@ BEGIN
         WHEN 'reference' THEN
             PERFORM risk_alert_internal._add_pack_reference(s, given, caller);
         WHEN 'feature' THEN
+            -- amounts are added up and compared only within one currency
+            IF currency IS NOT NULL AND EXISTS (SELECT FROM risk_alert_internal._pack_pieces(objects, 'feature', o.object) p
+                                                 WHERE (p.attribute, p.used_kind, p.used) = ('aggregate', 'column', 'amount')) THEN
+                given := given || jsonb_strip_nulls(jsonb_build_object(
+                    'entity', concat_ws(', ', NULLIF(given ->> 'entity', ''), currency), 'lookup', (given ->> 'lookup') || ', ' || currency));
+            END IF;
             features := features || jsonb_build_object(
                 o.name, risk_alert_internal._add_pack_feature(s, prefix || o.name, given, caller));
         WHEN 'rule' THEN
