@@ -124,6 +124,14 @@ INSERT INTO holders VALUES (11, 'Asia/Tokyo', date_trunc('minute', now()) - inte
 INSERT INTO lp_pay VALUES (-20, 'week_billed', 11, 70, now() - interval '3 hours'), (-21, 'week_billed', 11, 60, now() - interval '1 hour');
 SELECT passes('UPDATE lp_pay SET amount = 71 WHERE id = -21'), passes('UPDATE lp_pay SET amount = 70 WHERE id = -21'),
        passes('UPDATE lp_pay SET at = now() WHERE id = -20');
+
+-- claim: a row of any age raises the warning if it takes a later payment, which was scored without it, to the share
+INSERT INTO holders VALUES (12, 'UTC', '2020-01-01 00:00');
+INSERT INTO lp_pay VALUES (-30, 'month_billed', 12, 50, '2021-05-20');
+SELECT drain();
+INSERT INTO lp_pay VALUES (-31, 'month_billed', 12, 10, '2021-05-03');
+SELECT drain();
+SELECT reason FROM warnings WHERE entity = 'kind=month_billed, card=12';
 SELECT unwatch('lp_pay');
 
 -- claim: ever never frees room; payment caps each row by itself

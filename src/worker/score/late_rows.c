@@ -6,7 +6,7 @@
  * one of their windows over a limit.  So a rule is evaluated again at the times of these payments,
  * and if it fires, the row's alert shows that window's total.
  *
- * We call this a comparison.  It is made for three kinds of rules:
+ * We call this a comparison.  It is made for four kinds of rules:
  *
  * - Limits, for each row that no screen has checked, such as a forced or replicated one.  A limit
  *	 whose entity or amount is in a referenced table is compared for every late row, since the row
@@ -15,6 +15,7 @@
  *	 (features/update/disorder.c).
  * - All rules that raise an alert by themselves, for a recent row.  The later payments of the same
  *	 batch have counted the row, so only those of earlier batches matter.
+ * - The warnings of limits, in the same way, but for a row of any age.
  *
  * Shared entities are left to the screen (screen/after_row.c).
  *
@@ -102,6 +103,13 @@ may_be_late(const RaBatchEvent *event)
 	return event->row.time < scored_until && ra_is_recent(event);
 }
 
+/* The same for the warnings of limits.  A period can be long, so the row's age does not matter. */
+static inline bool
+may_tip_warning(const RaRuleSet *rs, const RaBatchEvent *event)
+{
+	return rs->has_warnings && event->row.time < scored_until;
+}
+
 void
 ra_late_rows_begin(const RaFeed *feed)
 {
@@ -117,9 +125,9 @@ ra_late_rows_begin(const RaFeed *feed)
 bool
 ra_late_rows_wanted(const RaRuleSet *rs, const RaBatchEvent *event)
 {
-	return event->overtaken || (rs->has_limits && event->unchecked) ||
-		(may_be_late(event) && (event->ruling == NULL || rs->has_warnings ||
-								(rs->has_limits && rs->fs.nreferences > 0)));
+	return event->overtaken || (rs->has_limits && event->unchecked) || may_tip_warning(rs, event) ||
+		(may_be_late(event) &&
+		 (event->ruling == NULL || (rs->has_limits && rs->fs.nreferences > 0)));
 }
 
 void
@@ -156,7 +164,7 @@ ra_late_rows_compare(RaStream *stream, RaBatchEvent *event, RaFeatureResult *res
 		if (fires)
 			later = bms_add_members(later, rule->features);
 	}
-	for (int r = 0; rs->has_warnings && may_be_late(event) && r < rs->nrules; r++)
+	for (int r = 0; may_tip_warning(rs, event) && r < rs->nrules; r++)
 	{
 		if (rs->rules[r].warns_of != NULL && !bms_overlap(rs->rules[r].features, later) &&
 			compare_with_scored(&comparison, r))
