@@ -82,6 +82,22 @@ SELECT FROM alter_stream('mo_mixed', currency => 'EUR'), install_pack('mo_mixed'
 SELECT feature, entity FROM features WHERE stream = 'mo_mixed' AND feature ~ '^(converted|one)_out_48h' ORDER BY 1;
 SELECT unwatch('mo_mixed');
 DROP TABLE mo_mixed;
+
+-- The column can have any usual type, and a name that only mentions a currency does not count
+CREATE FUNCTION pg_temp.entity_with(definition text) RETURNS text[] LANGUAGE plpgsql AS $$
+DECLARE
+    result text[];
+BEGIN
+    EXECUTE format('CREATE TABLE public.mo_typed (id int PRIMARY KEY, card int, amount numeric, at timestamptz, %s)', definition);
+    PERFORM watch(to_regclass('mo_typed'), 'at');
+    PERFORM install_pack('mo_typed', 'card_payments', backtest => '0');
+    SELECT entity INTO result FROM features WHERE (stream, feature) = ('mo_typed', 'cards_sum_24h');
+    PERFORM unwatch('mo_typed');
+    DROP TABLE mo_typed;
+    RETURN result;
+END $$;
+SELECT d, pg_temp.entity_with(d)
+  FROM unnest(ARRAY['currency mo_code', '"currencyCode" char(3) NOT NULL', 'asset_id uuid NOT NULL', 'currency_set_at timestamptz']) d;
 RESET client_min_messages;
 
 -- The declaration follows a renamed column, and keeps it from being dropped

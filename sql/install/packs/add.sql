@@ -201,15 +201,17 @@ COMMENT ON FUNCTION risk_alert_internal._hidden_pack_columns(risk_alert.stream, 
     'internal: the columns of a pack that entities and reasons cannot use';
 
 -- Returns the expression that tells the currencies of a pack's amount apart.  That is NULL unless the amount is the
--- stream's own, and has its currency in a column of the table.  Rows with no currency form a group of their own.
+-- stream's own, and has its currency in a column of the table.  Rows with no currency form a group of their own,
+-- unless the column is an enum, whose text is not immutable.
 CREATE FUNCTION risk_alert_internal._pack_currency(s risk_alert.stream, amount text) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT format(CASE WHEN a.atttypid <> ALL ('{text,varchar,bpchar}'::regtype[]) THEN '%I'
-                       WHEN a.attnotnull THEN 'upper(%I)' ELSE 'COALESCE(upper(%I), '''')' END, a.attname)
-      FROM pg_attribute a LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
+    SELECT format(CASE WHEN NOT a.attnotnull AND t.typcategory <> 'E' THEN 'COALESCE(upper(%I::text), '''')'
+                       WHEN t.typname IN ('text', 'varchar', 'bpchar') THEN 'upper(%I)' ELSE '%I' END, a.attname)
+      FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
      WHERE a.attrelid = s.relation AND quote_ident(a.attname) = risk_alert_internal._currency_sql(s, o)
+       AND (a.attname = o.currency OR a.attname ~* '^(currency|ccy|asset)_?(id|code)?$')     -- not original_currency
        AND _pack_currency.amount = COALESCE(o.amount_sql, quote_ident(o.amount), 'amount')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_currency(risk_alert.stream, text) IS

@@ -74,24 +74,27 @@ sub among
 	return "$where AND " . over('transfer', @window, where => $where);
 }
 
-my $received = over('done', 'payee=payer', '48h', 'sum(amount)');
+# Amounts are added up and compared within the event's currency, while payments are counted in all
+my @same = (where => 'x.currency IS NOT DISTINCT FROM e.currency');
+my $in = "FILTER (WHERE $same[1])";
+my $received = over('done', 'payee=payer', '48h', "sum(amount) $in");
 my %transfers = (
 	large => 'amount >= 10000',
 	structuring => among('amount >= 9000 AND amount < 10000', 'payer', '7d', 'count(*) >= 3'),
-	split_amount => among('amount < 10000', 'payer', '24h', 'sum(amount) > 10000'),
-	funnel => among('amount < 3000', 'payee', '7d', 'count(DISTINCT payer) >= 3 AND sum(amount) > 10000'),
+	split_amount => among('amount < 10000', 'payer', '24h', "sum(amount) $in > 10000"),
+	funnel => among('amount < 3000', 'payee', '7d', "count(DISTINCT payer) >= 3 AND sum(amount) $in > 10000"),
 	round_amounts => among('amount >= 5000 AND amount = round(amount, -3)', 'payer', '7d', 'count(*) >= 3'),
 	fan_in => over('transfer', 'payee', '24h', 'count(DISTINCT payer) >= 5'),
 	fan_out => 'amount >= 500 AND ' . over('transfer', 'payer', '4d', 'count(DISTINCT payee) >= 5', where => 'amount >= 500'),
 	rapid_transfers => over('transfer', 'payer', '5min', 'count(*) >= 3'),
-	pass_through => "$received > 5000 AND $received * 0.8 <= " . over('transfer', 'payer', '48h', 'sum(amount)'),
-	mirrored => 'amount >= 1000 AND ' . over('done', 'payee=payer', '24h', "$alike = 1", last => 1),
-	similar_sent => 'amount >= 1000 AND ' . over('done', 'payer', '7d', "$alike = 3", @before, last => 3),
-	similar_received => over('transfer', 'payee', '24h', "$alike >= 4", @before, last => 20),
+	pass_through => "$received > 5000 AND $received * 0.8 <= " . over('transfer', 'payer', '48h', "sum(amount) $in"),
+	mirrored => 'amount >= 1000 AND ' . over('done', 'payee=payer', '24h', "$alike = 1", @same, last => 1),
+	similar_sent => 'amount >= 1000 AND ' . over('done', 'payer', '7d', "$alike = 3", @before, @same, last => 3),
+	similar_received => over('transfer', 'payee', '24h', "$alike >= 4", @before, @same, last => 20),
 	above_maximum => 'amount >= 1000 AND '
-	  . over('done', 'payer', '90d', 'count(*) >= 5 AND e.amount >= 1.5 * max(amount)', @before),
-	unusual_receipt => 'amount >= 1000 AND ' . over('done', 'payee', '90d', 'count(*) >= 10
-		AND e.amount >= 1.5 * avg(amount) AND e.amount - avg(amount) > 3 * stddev(amount)', @before),
+	  . over('done', 'payer', '90d', "count(*) >= 5 AND e.amount >= 1.5 * max(amount) $in", @before),
+	unusual_receipt => 'amount >= 1000 AND ' . over('done', 'payee', '90d', "count(*) >= 10
+		AND e.amount >= 1.5 * avg(amount) $in AND e.amount - avg(amount) $in > 3 * stddev(amount) $in", @before),
 	unfamiliar_payee => 'amount >= 5000 AND payee IS NOT NULL AND '
 	  . over('done', 'payer', '90d', 'count(*) >= 5 AND count(*) FILTER (WHERE payee = e.payee) = 0', @before),
 	dormant_payer => "amount >= 1000 AND payer_opened $aged AND payer IS NOT NULL AND "
@@ -201,7 +204,7 @@ SELECT rule FROM risk_alert.rules
 EXCEPT SELECT rule FROM (TABLE cards_fired UNION TABLE aml_fired UNION TABLE logins_fired) f}),
 	'', 'each rule fires for some event');
 
-# With amounts in several currencies, a rule is either right or left out
+# With amounts that a reference converts, a rule is either right or left out
 $node->safe_psql('postgres', q{
 CREATE TABLE rates (currency int PRIMARY KEY, usd numeric);
 INSERT INTO rates VALUES (0, 1), (1, 1.05), (2, 2.5);
@@ -210,7 +213,8 @@ SELECT risk_alert.watch('transfers', 'at');
 SELECT risk_alert.create_reference('transfers', 'fx', 'rates', 'fx.currency = event.currency');
 DROP VIEW done, transfer;
 CREATE TABLE transfer AS
-SELECT id, at, payer, payee, amount * usd AS amount, payer_opened, payee_opened, high_risk_country, declined
+SELECT id, at, payer, payee, amount * usd AS amount, payer_opened, payee_opened, high_risk_country, declined,
+	0 AS currency
 FROM transfers JOIN rates USING (currency) WHERE amount > 0 AND COALESCE(payer <> payee, true);
 CREATE VIEW done AS SELECT * FROM transfer WHERE declined IS NOT TRUE;
 CREATE INDEX ON transfer (payer, at);
