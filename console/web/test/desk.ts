@@ -151,6 +151,8 @@ await run({
     const names = await ann.getByRole('group', { name: 'Entities' }).getByRole('link').allInnerTexts();
 
     assert.ok(names.length > 15);
-    await eventually(async () => new Set(await drawn()), new Set(names));
+
+    // The timeline of the first tab may have been drawn too
+    await eventually(async () => new Set((await drawn()).filter((text) => names.includes(text))), new Set(names));
   },
 });
