@@ -76,12 +76,25 @@ SELECT c, f -> 'aml_out_48h', f -> 'aml_in_48h', f -> 'aml_sent_90d'
        SELECT features FROM risk_assess('mo_mixed', jsonb_build_object('payer', 1, 'payee', 2, 'amount', 1, 'currency', c, 'at', now()))) a (f);
 SELECT count(*) FROM install_pack('mo_mixed', 'transfers', backtest => '0') WHERE added;
 
+-- An export keeps its meaning, and so does a pack that converts the amount itself
+CREATE TABLE public.mo_rates (currency text PRIMARY KEY, eur numeric);
+CREATE TABLE public.mo_origin (LIKE mo_mixed INCLUDING ALL);
+SELECT FROM watch('mo_origin', 'at'), create_reference('mo_origin', 'fx', 'mo_rates', 'fx.currency = event.currency');
+SELECT FROM create_feature('mo_origin', 'plain', 'payer', 'sum(amount)', '1 day');
+SELECT FROM create_feature('mo_origin', 'converted', 'payer', 'sum(amount * fx.eur)', '1 day');
+SELECT FROM create_rule('mo_origin', 'r', 'plain > converted');
+SELECT FROM install_pack('mo_mixed', export_rules('mo_origin'), backtest => '0', prefix => 'export_');
+SELECT FROM install_pack('mo_mixed', replace(export_rules('mo_origin'), '"features":', '"columns": [{"name": "amount", "type": "amount"}], "features":'),
+                         backtest => '0', prefix => 'own_');
+SELECT feature, cardinality(entity) FROM features WHERE stream = 'mo_mixed' AND feature ~ '^(export|own)_' ORDER BY 1;
+SELECT FROM unwatch('mo_origin');
+
 -- Another column is taken as converted, and so is the amount of a stream with one currency
 SELECT FROM install_pack('mo_mixed', 'transfers', '{"amount": "in_eur"}', backtest => '0', prefix => 'converted_');
 SELECT FROM alter_stream('mo_mixed', currency => 'EUR'), install_pack('mo_mixed', 'transfers', backtest => '0', prefix => 'one_');
 SELECT feature, entity FROM features WHERE stream = 'mo_mixed' AND feature ~ '^(converted|one)_out_48h' ORDER BY 1;
 SELECT unwatch('mo_mixed');
-DROP TABLE mo_mixed;
+DROP TABLE mo_mixed, mo_origin, mo_rates;
 
 -- The column can have any usual type, and a name that only mentions a currency does not count
 CREATE FUNCTION pg_temp.entity_with(definition text) RETURNS text[] LANGUAGE plpgsql AS $$

@@ -233,7 +233,8 @@ DECLARE
     s risk_alert.stream := risk_alert_internal._begin_change(stream_name, caller);
     objects CONSTANT jsonb := risk_alert_internal._pack_objects(pack);
     hidden CONSTANT text[] := risk_alert_internal._hidden_pack_columns(s, objects, needed, mapping, caller);
-    currency CONSTANT text := risk_alert_internal._pack_currency(s, mapping ->> 'amount');
+    currency CONSTANT text := CASE WHEN pack -> 'columns' @> '[{"name": "amount", "type": "amount"}]'
+                                   THEN risk_alert_internal._pack_currency(s, mapping ->> 'amount') END;
     features jsonb := '{}';         -- their names in the stream
     o record;
     given jsonb;
@@ -257,9 +258,10 @@ BEGIN
         WHEN 'reference' THEN
             PERFORM risk_alert_internal._add_pack_reference(s, given, caller);
         WHEN 'feature' THEN
-            -- amounts are added up and compared only within one currency
-            IF currency IS NOT NULL AND EXISTS (SELECT FROM risk_alert_internal._pack_pieces(objects, 'feature', o.object) p
-                                                 WHERE (p.attribute, p.used_kind, p.used) = ('aggregate', 'column', 'amount')) THEN
+            -- amounts are added up and compared only within one currency, unless a reference converts them
+            IF currency IS NOT NULL AND (SELECT bool_or((p.used_kind, p.used) = ('column', 'amount')) AND count(*) FILTER (WHERE p.used_kind = 'reference') = 0
+                                           FROM risk_alert_internal._pack_pieces(objects, 'feature', o.object) p
+                                          WHERE p.attribute = 'aggregate') THEN
                 given := given || jsonb_strip_nulls(jsonb_build_object(
                     'entity', concat_ws(', ', NULLIF(given ->> 'entity', ''), currency), 'lookup', (given ->> 'lookup') || ', ' || currency));
             END IF;
