@@ -60,6 +60,11 @@ SELECT limit_left('checkout', 'daily', '{"email": "Ann@example.org", "currency":
 :answer spend('checkout', 'a', forced => true);
 SELECT used FROM limit_status('checkout', 'daily', '{"email": "ann@example.org", "currency": "EUR"}');
 
+-- claim: a negative amount, which no limit would count, is taken only as a forced refund
+:answer spend('checkout', 'minus', pay('max@example.org', -5000));
+:answer reserve('checkout', 'g', '{"amount": "-0.01"}');
+SELECT state FROM spend('checkout', 'refund', pay('max@example.org', -20), forced => true);
+
 -- claim: a payment waits for its verdict, and spend() checks blocks once more
 :answer reserve('checkout', 'i', pay('ida@example.org', 800));
 :answer spend('checkout', 'i');

@@ -12,6 +12,7 @@
 #include "utils/builtins.h"
 #include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
+#include "utils/numeric.h"
 
 #include "base/citus.h"
 #include "features/eval/identity.h"
@@ -20,6 +21,7 @@
 
 #define MAX_KEY_BYTES 1000
 
+static bool is_refund(Form_pg_attribute att, const RaEventField *field);
 static void trim_text(RaEventField *field);
 
 void
@@ -80,8 +82,24 @@ ra_gate_fields(const RaTarget *target, Jsonb *payment, bool forced)
 		if (!field->isnull && att->attlen == -1 &&
 			TypeCategory(att->atttypid) == TYPCATEGORY_STRING)
 			trim_text(field);
+		if (!forced && is_refund(att, field))
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("the amount of a payment must not be negative"),
+					 errdetail("No limit would count it."),
+					 errhint("To record a refund, call spend() with forced => true."),
+					 errtablecol(target->rel, field->attno)));
 	}
 	return fields;
+}
+
+static bool
+is_refund(Form_pg_attribute att, const RaEventField *field)
+{
+	return !field->isnull && att->atttypid == NUMERICOID &&
+		strcmp(NameStr(att->attname), "amount") == 0 &&
+		DatumGetBool(DirectFunctionCall2(numeric_lt, field->value,
+										 NumericGetDatum(int64_to_numeric(0))));
 }
 
 static void
