@@ -18,6 +18,7 @@
 
 #include "access/htup_details.h"
 #include "access/xact.h"
+#include "catalog/pg_trigger.h"
 #include "executor/tuptable.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
@@ -122,6 +123,8 @@ static RaRowChange classify_stored(int32 stream_id, Relation rel, TupleTableSlot
 static void check_time(const Change *change, TupleTableSlot *old, const RaRowChange *classified,
 					   const RaDecided *decided);
 static const char *check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransition *transition);
+static void check_altered(const Change *change, TupleTableSlot *old, const RaTransition *transition,
+						  const RaRuling *ruling);
 static bool may_exceed_shared(const Change *change, const RaTransition *transition);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
@@ -229,6 +232,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	if (decided != NULL)
 	{
 		ruling = judge_insert(&change, decided);
+		check_altered(&change, old, transition, &ruling);
 		ra_review_stored(stream_id, rel, old, row, false, &classified, &ruling);
 		return ra_ruling_pack(&ruling, ruling_len);
 	}
@@ -246,6 +250,8 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	moves_maximum = raised && change.moves_maximum;
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
 	ruling = judge_update(&change, raised);
+	if (raised)
+		check_altered(&change, old, transition, &ruling);
 
 	/* the screen skips a limit to which an UPDATE adds nothing, so the worker must check it */
 	if (moves_maximum)
@@ -327,6 +333,25 @@ check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransit
 	if ((trigger = ra_screen_trigger(change->rel)) == NULL)
 		return NULL;
 	return ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored], transition);
+}
+
+/* Judge a stored row again if a trigger after the screen may have changed what the rules read */
+static void
+check_altered(const Change *change, TupleTableSlot *old, const RaTransition *transition,
+			  const RaRuling *ruling)
+{
+	int16		event = old != NULL ? TRIGGER_TYPE_UPDATE : TRIGGER_TYPE_INSERT;
+	const Trigger *trigger;
+
+	if (!ruling->rescore || ruling->denied || transition->forced || transition->to < RA_OPEN ||
+		ruling->alert == RA_RULING_PASSED)
+		return;
+
+	/* a screen with a WHEN condition, or only for INSERT, is meant to leave rows out */
+	trigger = ra_screen_trigger(change->rel);
+	if (trigger != NULL && (trigger->tgtype & event) != 0 && trigger->tgqual == NULL &&
+		ra_has_later_triggers(change->rel, trigger, event))
+		ra_screen_judge_altered(change->stream_id, change->rel, trigger, old, change->slots[0]);
 }
 
 /*

@@ -258,6 +258,31 @@ ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger, Tu
 	(void) check_stored(&screen, trigger);
 }
 
+/*
+ * Rules on windows are left out, as at a payout.  The statement's later rows are stored by now, and
+ * would count against this one.
+ */
+void
+ra_screen_judge_altered(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+						TupleTableSlot *stored)
+{
+	RaScreen	screen = {.stream_id = stream_id, .rel = rel, .slot = stored, .overwritten = old,
+	.change.scored = RA_SCORED_ALWAYS};
+
+	ra_payout_begin(&screen);
+	if (old != NULL)
+	{
+		RaScreen	former = screen;
+
+		former.slot = old;
+		former.baseline = true;
+		(void) check_stored(&former, trigger);
+		if (former.decision == RA_DENY)
+			return;
+	}
+	(void) check_stored(&screen, trigger);
+}
+
 void
 ra_screen_try_update(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 					 TupleTableSlot *new, HTAB *assumed)
@@ -314,7 +339,7 @@ stop_if_due(RaScreen *screen, RaScreening *statement)
  * Score a row that is already stored, and raise an error if it is stopped.  It is scored like an
  * UPDATE that replaces the row by itself, so that it counts only once.  A forced row is never
  * refused.  Returns the reason for an alert if a forced row exceeds a limit or cannot be checked,
- * and otherwise NULL.
+ * and otherwise NULL.  For a baseline, this only sets stored->decision.
  */
 static const char *
 check_stored(RaScreen *stored, const Trigger *trigger)
@@ -336,6 +361,8 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	screen->would_mark = screen->overwritten == NULL && options->on_deny == RA_DENY_MARK;
 	if (limits_only)
 		screen->on_failure = RA_FAIL_OPEN;
+	else if (screen->question.at_payout)
+		screen->concurrency = RA_CONCURRENCY_COMMITTED;
 	statement.patience = ra_screening_patience(options);
 	screen->cxt = CurrentMemoryContext;
 	screen->subxact = GetCurrentSubTransactionId();
@@ -346,9 +373,11 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	statement.screen = *screen;
 	row.kind = screen->change.scored == RA_SCORED_NEVER ? ROW_SETTLED : ROW_CHANGED;
 	judge(&row, trigger);
+	stored->decision = screen->decision;
 
 	/* the limits may have been dropped since the statement began */
-	if (!forced && (!limits_only || screen->rs == NULL || screen->rs->has_limits))
+	if (!forced && !screen->baseline &&
+		(!limits_only || screen->rs == NULL || screen->rs->has_limits))
 	{
 		stop_if_due(screen, &statement);
 		if (screen->dry_run && ra_screen_is_complete(screen))
@@ -784,7 +813,8 @@ postpones_limits(const Row *row)
 	if (!screen->has_limits || screen->failure != NULL || screen->baseline || screen->dry_run ||
 		screen->question.limits != RA_LIMITS_TOO || !ra_limits_postpone(screen))
 		return false;
-	if (screen->replaced != NULL ? !ra_has_later_triggers(row->call, TRIGGER_TYPE_UPDATE) :
+	if (screen->replaced != NULL ?
+		!ra_has_later_triggers(screen->rel, row->call->tg_trigger, TRIGGER_TYPE_UPDATE) :
 		!row->statement->later_triggers)
 		return false;
 	return can_check_stored(screen);

@@ -30,6 +30,13 @@ extern void ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger 
 								   TupleTableSlot *stored, const RaRowChange *change);
 
 /*
+ * Raise an error if a rule that reads no window denies a stored row which a later trigger may have
+ * changed.  An UPDATE passes if such a rule also denies the old version.
+ */
+extern void ra_screen_judge_altered(int32 stream_id, Relation rel, const Trigger *trigger,
+									TupleTableSlot *old, TupleTableSlot *stored);
+
+/*
  * Raise the error that an UPDATE from "old" to "new" would get, without storing or recording
  * anything.  If there is none, add the new row to "assumed" (rules/newrow/assumed.h).  The caller
  * must roll back a subtransaction afterwards, since the row may have used an approval or a pass.

@@ -74,7 +74,8 @@ ra_screening_begin(FunctionCallInfo fcinfo)
 	if (TRIGGER_FIRED_BY_INSERT(call->tg_event) && ra_statement_is_upsert(statement->target))
 		ra_statement_screen_upserts(statement->target, call->tg_trigger);
 	statement->screen.cascade = ra_statement_is_cascade(statement->target);
-	statement->later_triggers = ra_has_later_triggers(call, TRIGGER_TYPE_INSERT);
+	statement->later_triggers = ra_has_later_triggers(call->tg_relation, call->tg_trigger,
+													  TRIGGER_TYPE_INSERT);
 	statement->screen.partial = statement->later_triggers || call->tg_trigger->tgqual != NULL;
 	statement->screen.rows = ra_statement_rows(call, fcinfo->flinfo->fn_mcxt);
 	statement->nested = ra_running_has_begun();

@@ -13,7 +13,7 @@ SELECT risk_alert.watch('sl_pay', event_time => 'at') \gset x_
 SELECT risk_alert.create_list('sl_watched') \gset x_
 SELECT risk_alert.create_feature('sl_pay', 'spent', entity => 'card', aggregate => 'sum(amount)', within => '1 day') \gset x_
 SELECT risk_alert.create_rule('sl_pay', 'much', 'spent > 500', points => 60) \gset x_
-SELECT risk_alert.create_rule('sl_pay', 'fee', 'fee > 100', points => 85) \gset x_
+SELECT risk_alert.create_rule('sl_pay', 'fee', 'fee > 100', points => 75) \gset x_
 SELECT risk_alert.create_rule('sl_pay', 'watched', $$in_list('sl_watched', card)$$, points => 55) \gset x_
 CREATE TRIGGER screen BEFORE INSERT OR UPDATE ON sl_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision', 'concurrency=committed');
 CREATE FUNCTION sl_fee() RETURNS trigger LANGUAGE plpgsql AS $$
@@ -124,6 +124,7 @@ SELECT count(*) FROM risk_alert.alert_events WHERE stream = 'sl_pay' AND substri
 SELECT risk_alert.create_feature('sl_pay', 'passed', entity => 'card', aggregate => 'sum(fee)', within => '1 day',
     filter => $$decision <> 'deny'$$) \gset x_
 SELECT risk_alert.create_rule('sl_pay', 'fees', 'passed > 50', points => 70) \gset x_
+SELECT risk_alert.alter_rule('sl_pay', 'fee', points => 85) \gset x_
 INSERT INTO sl_pay (id, card, fee) VALUES (2001, 51, 60), (2002, 52, 200) RETURNING id, decision;
 SELECT * FROM sl_alerts(2001);
 

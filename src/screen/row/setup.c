@@ -33,12 +33,12 @@ ra_screen_trigger(Relation rel)
 }
 
 bool
-ra_has_later_triggers(const TriggerData *call, int16 event)
+ra_has_later_triggers(Relation rel, const Trigger *trigger, int16 event)
 {
-	const TriggerDesc *desc = call->tg_relation->trigdesc;
+	const TriggerDesc *desc = rel->trigdesc;
 	int			i = 0;
 
-	while (i < desc->numtriggers && desc->triggers[i].tgoid != call->tg_trigger->tgoid)
+	while (i < desc->numtriggers && desc->triggers[i].tgoid != trigger->tgoid)
 		i++;
 	for (i++; i < desc->numtriggers; i++)
 	{

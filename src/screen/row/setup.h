@@ -26,7 +26,7 @@ ra_trigger_fires(const Trigger *trigger)
 extern const Trigger *ra_screen_trigger(Relation rel);
 
 /* Do other BEFORE ROW triggers for this event fire after this one?  They may change the row. */
-extern bool ra_has_later_triggers(const TriggerData *call, int16 event);
+extern bool ra_has_later_triggers(Relation rel, const Trigger *trigger, int16 event);
 
 /* Is this a row trigger with the function capture()?  The lookup can free rel->trigdesc. */
 extern bool ra_is_capture_trigger(const Trigger *trigger);

@@ -284,7 +284,8 @@ ra_upsert_admit_retry(RaScreen *screen, const RaScreening *statement, const Trig
 	/* other transactions must count the row at its new time */
 	if (ra_screen_is_complete(screen) && screen->concurrency == RA_CONCURRENCY_PENDING)
 		ra_reserve(&screen->rs->fs, &screen->row, &screen->answer, true, screen->noted);
-	if (screen->identified && ra_has_later_triggers(call, TRIGGER_TYPE_UPDATE))
+	if (screen->identified &&
+		ra_has_later_triggers(call->tg_relation, call->tg_trigger, TRIGGER_TYPE_UPDATE))
 	{
 		RaDecided	unchanged = {
 			.fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row)
