@@ -28,6 +28,10 @@ INSERT INTO risk_alert.list_entries (list, value, note) VALUES ('le_shops', 'a',
 SELECT value, note, now FROM entry WHERE list = 'le_shops';
 COMMIT;
 
+-- claim: INSERT leaves a permanent entry permanent, as list_add() does
+INSERT INTO risk_alert.list_entries (list, value, expires, note) VALUES ('le_shops', 'b', '2001-01-01', 'y'), ('le_shops', 'a', '2001-01-01', 'z');
+SELECT value, expires, note FROM entry WHERE list = 'le_shops';
+
 -- claim: UPDATE changes them, values too, even if one takes the place of another
 UPDATE risk_alert.list_entries SET expires = '2001-01-01', note = 'over' WHERE value = 'a' RETURNING value, note;
 UPDATE risk_alert.list_entries SET value = CASE value WHEN '4711' THEN '4712' ELSE '4713' END WHERE list = 'le_cards';

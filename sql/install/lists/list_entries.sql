@@ -28,8 +28,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._hold_lists(int[]) IS 'internal: keeps lists that are about to change from being dropped';
 
 -- Adds values to lists as list_add() would, except that an unchanged entry is not rewritten.  That makes it cheap
--- to load a daily file which changes little.
-CREATE FUNCTION risk_alert_internal._put_entries(list_ids int[], new_values text[], expiries timestamptz[], remarks text[], caller name)
+-- to load a daily file which changes little.  Only an UPDATE gives a permanent entry an expiry.
+CREATE FUNCTION risk_alert_internal._put_entries(list_ids int[], new_values text[], expiries timestamptz[], remarks text[], caller name,
+                                                 is_update bool)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -65,14 +66,14 @@ BEGIN
                   FROM unnest(list_ids, new_values, expiries, remarks)
                        WITH ORDINALITY u (list_id, value, expires, note, place)
                  ORDER BY u.list_id, u.value COLLATE "C", u.place DESC) n
-         WHERE (SELECT (o.expires, o.note) IS NOT DISTINCT FROM (n.expires, n.note)
+         WHERE (SELECT (o.expires, o.note) IS NOT DISTINCT FROM (CASE WHEN is_update OR o.expires IS NOT NULL THEN n.expires END, n.note)
                   FROM risk_alert.list_entry o WHERE o.list_id = n.list_id AND o.value = n.value) IS NOT TRUE
         ON CONFLICT (list_id, value) DO UPDATE
-            SET expires = EXCLUDED.expires, note = EXCLUDED.note,
+            SET expires = CASE WHEN is_update OR e.expires IS NOT NULL THEN EXCLUDED.expires END, note = EXCLUDED.note,
                 added_by = EXCLUDED.added_by, added_at = EXCLUDED.added_at;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._put_entries(int[], text[], timestamptz[], text[], name) IS 'internal: puts values on lists';
+COMMENT ON FUNCTION risk_alert_internal._put_entries(int[], text[], timestamptz[], text[], name, bool) IS 'internal: puts values on lists';
 
 CREATE FUNCTION risk_alert_internal._remove_entries(list_ids int[], old_values text[], caller name) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

@@ -398,7 +398,7 @@ write_changes(Changes *changes)
 {
 	static const Oid removed[] = {INT4ARRAYOID, TEXTARRAYOID, NAMEOID};
 	static const Oid put[] = {
-		INT4ARRAYOID, TEXTARRAYOID, TIMESTAMPTZARRAYOID, TEXTARRAYOID, NAMEOID
+		INT4ARRAYOID, TEXTARRAYOID, TIMESTAMPTZARRAYOID, TEXTARRAYOID, NAMEOID, BOOLOID
 	};
 	MemoryContext old = MemoryContextSwitchTo(changes->rows_cxt);
 	Datum		user = DirectFunctionCall1(namein,
@@ -408,9 +408,10 @@ write_changes(Changes *changes)
 		OidFunctionCall3(find_writer("_remove_entries", lengthof(removed), removed),
 						 collected(changes, OLD_LIST), collected(changes, OLD_VALUE), user);
 	if (changes->columns[NEW_LIST].n > 0)
-		OidFunctionCall5(find_writer("_put_entries", lengthof(put), put),
+		OidFunctionCall6(find_writer("_put_entries", lengthof(put), put),
 						 collected(changes, NEW_LIST), collected(changes, NEW_VALUE),
-						 collected(changes, NEW_EXPIRES), collected(changes, NEW_NOTE), user);
+						 collected(changes, NEW_EXPIRES), collected(changes, NEW_NOTE), user,
+						 BoolGetDatum(changes->operation == TRIGGER_EVENT_UPDATE));
 	MemoryContextSwitchTo(old);
 	memset(changes->columns, 0, sizeof(changes->columns));
 	MemoryContextReset(changes->rows_cxt);
