@@ -225,7 +225,7 @@ BEGIN
     RETURN format($q$
         WITH judged AS MATERIALIZED (SELECT * FROM risk_alert_internal._judged_anywhere(%1$s)),
              refused AS MATERIALIZED (SELECT * FROM risk_alert_internal._refused_anywhere(%1$s))
-        SELECT CASE WHEN %5$s THEN p.event_key END AS event_key, p.event_time, CASE WHEN %5$s THEN p.customer END AS customer, p.amount, p.currency,
+        SELECT CASE WHEN %4$s THEN p.event_key END AS event_key, p.event_time, CASE WHEN %4$s THEN p.customer END AS customer, p.amount, p.currency,
                CASE WHEN p.is_paid THEN 'paid' WHEN r.state = 'waiting' THEN 'waiting'
                     WHEN r.state = 'denied' THEN CASE WHEN r.decided_by IS NULL THEN 'expired' ELSE 'denied' END
                     WHEN p.decision = 'deny' THEN 'refused' WHEN p.is_void THEN 'void' ELSE p.otherwise END AS fate,
@@ -234,14 +234,17 @@ BEGIN
           FROM (%2$s) p
           LEFT JOIN judged r ON r.event_time IS NULL AND r.event_key = p.event_key
           LEFT JOIN judged c ON c.state = 'fraud' AND c.event_time = p.event_time
-                            AND (c.digest = risk_alert_internal._key_digest(p.event_key)) %6$s
+                            AND (c.digest = risk_alert_internal._key_digest(p.event_key)) %5$s
           LEFT JOIN judged b ON b.state = 'blocked' AND (b.event_time, b.event_key) = (p.event_time, p.event_key)
          WHERE NOT p.is_draft
         UNION ALL
-        SELECT * FROM refused f WHERE f.fate NOT IN ('approved', 'repeated') AND NOT EXISTS (SELECT 1 FROM %3$s t WHERE %4$s OFFSET 0)$q$,
-        format('%L, %s, %s, %L', s.name, since, before, keys), stored, risk_alert_internal._qualified(s.relation),
-        CASE WHEN risk_alert_internal._citus_kind(s.relation) IS NOT NULL THEN 'false'
-             ELSE concat(risk_alert_internal._row_by_key(s, 'f.event_key'), format(' AND t.%I IS NOT NULL', s.event_time),
+        SELECT * FROM refused f WHERE f.fate NOT IN ('approved', 'repeated') AND (%3$s) IS NOT TRUE$q$,
+        format('%L, %s, %s, %L', s.name, since, before, keys), stored,
+        -- Citus cannot look up a row for each attempt, so it searches the period once
+        CASE WHEN risk_alert_internal._citus_kind(s.relation) IS NOT NULL
+             THEN format('f.event_key IN (SELECT p.event_key FROM (%s) p WHERE NOT p.is_draft AND p.event_key IN (SELECT event_key FROM refused))', stored)
+             ELSE format('EXISTS (SELECT 1 FROM %s t WHERE %s AND t.%I IS NOT NULL%s OFFSET 0)', risk_alert_internal._qualified(s.relation),
+                         risk_alert_internal._row_by_key(s, 'f.event_key'), s.event_time,
                          ' AND NOT ' || (risk_alert_internal._state_conditions(s.stream_id)).is_draft) END,
         CASE WHEN for_sums THEN $c$p.decision = 'deny' OR r.state = 'denied'$c$ ELSE 'true' END,
         -- IS TRUE computes a digest only when the times match, which is cheaper unless they are dates
