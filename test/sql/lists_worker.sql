@@ -88,6 +88,16 @@ INSERT INTO risk_alert.list_entries (list, value) VALUES ('lw_block', 'bad');
 SELECT pays();
 SELECT alerted();
 
+-- claim: a change of a list parses no version of the rules that was not published, whichever plan is chosen
+BEGIN;
+SET LOCAL track_functions = 'all';
+SET LOCAL enable_nestloop = off;
+DISCARD PLANS;
+SELECT risk_alert.list_add('lw_block', 'counted');
+SELECT funcname FROM pg_stat_xact_user_functions WHERE funcname IN ('_lists_of', '_list_add');
+ROLLBACK;
+DISCARD PLANS;
+
 -- claim: many values, added and removed at once
 SELECT count(risk_alert.list_add('lw_block', 'm' || g)) FROM generate_series(1, 5000) g;
 INSERT INTO pay SELECT 1000 + g, 'm' || g, 1, '2026-01-02Z' FROM generate_series(0, 5001) g;

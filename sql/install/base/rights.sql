@@ -271,7 +271,7 @@ DECLARE
 
     -- publish over the cluster; nodes do their shares as a member of risk_alert_admin, too
     ['risk_alert_admin',
-     'publish_cluster() _choose_scope() pull_cluster() _publish_nodes() _publish_check() _publish_run()
+     'publish_cluster() _choose_scope() _check_source_scopes() pull_cluster() _publish_nodes() _publish_check() _publish_run()
       _publish_lock_all() _publish_lock() _publish_state() _current_rule_set() _published_rule_set()
       _publish_apply() _publish_apply_as() _list_contents() _list_lock() _list_state()
       _note_list_epoch() _list_apply() _publish_list() _publications() _actions_to_copy() _published()

@@ -322,6 +322,26 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._choose_scope(text) IS
     'internal: gives a stream that has no scope yet the scope cluster, if there are other nodes';
 
+-- A feature counts all nodes only if its source spans them too, so the source must have a scope.
+CREATE FUNCTION risk_alert_internal._check_source_scopes(stream_name text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    f jsonb;
+BEGIN
+    FOR f IN SELECT jsonb_path_query((risk_alert_internal._current_rule_set(stream_name)).definition, '$.features[*] ? (exists (@.source))') LOOP
+        IF NOT (risk_alert_internal._current_rule_set(f ->> 'source')).definition ? 'scope' THEN
+            RAISE object_not_in_prerequisite_state USING
+                MESSAGE = format('feature "%s" would count only one node''s rows of stream "%s"', f ->> 'name', f ->> 'source'),
+                DETAIL = 'That stream has no scope yet. Give it the scope node if this is intended.',
+                HINT = format('SELECT risk_alert.alter_stream(%L, scope => ''cluster'') -- then publish both streams', f ->> 'source');
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_source_scopes(text) IS 'internal: refuses to publish a feature whose source has no scope';
+
 CREATE FUNCTION risk_alert.publish_cluster(stream text) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -354,6 +374,7 @@ BEGIN
     ELSIF (setup -> 'citus')::bool THEN
         PERFORM risk_alert_internal._check_citus_publication(stream);
     ELSIF (setup -> 'spread')::bool THEN
+        PERFORM risk_alert_internal._check_source_scopes(stream);
         problem := risk_alert_internal._own_node_problem();
         IF problem.message IS NOT NULL THEN
             RAISE object_not_in_prerequisite_state USING
@@ -468,9 +489,11 @@ CREATE FUNCTION risk_alert_internal._is_published_list(list_name text) RETURNS b
 AS $$
 BEGIN
     IF NOT EXISTS (SELECT FROM risk_alert.list_epoch p WHERE p.name = list_name AND p.epoch > 0 AND NOT p.dropped)
+       -- with a join, the planner could parse every stored version before it finds the published ones
        AND NOT EXISTS (
-           SELECT FROM risk_alert.stream s JOIN risk_alert.rule_set r ON (r.stream_id, r.version) = (s.stream_id, s.epoch_version)
-            WHERE list_name = ANY (risk_alert_internal._lists_of(r.definition))) THEN
+           SELECT FROM risk_alert.stream s
+            WHERE (SELECT list_name = ANY (risk_alert_internal._lists_of(r.definition)) FROM risk_alert.rule_set r
+                    WHERE (r.stream_id, r.version) = (s.stream_id, s.epoch_version))) THEN
         RETURN false;
     END IF;
     RETURN (risk_alert_internal._own_node_problem()).message IS NULL
