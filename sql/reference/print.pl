@@ -82,6 +82,9 @@ These functions, views and settings are the interface. The changelog names each 
 **The extension's tables, and the schema `risk_alert_internal`, are private** and can change with any update. Use a
 table only in the statements that this manual shows, such as those for [pruning](operations.md#what-grows).
 
+In a signature, an argument in square brackets is optional, and defaults to NULL. An argument such as `key bigint|text`
+takes either type.
+
 psql shows the same descriptions: `\df+ risk_alert.*`, `\d+ risk_alert.alerts`. This page is generated from the catalog
 by `make reference`; do not edit it.
 
@@ -99,7 +102,9 @@ print_object($_) foreach grep { !$is_apart{$_} } @function_names;
 print "\n## Views\n";
 print_object($_) foreach grep { !$is_apart{$_} } map { $_->{name} } @views;
 print "\n## Settings\n\n", wrapped(join(', ', map { link_to($_->{name}, $_->{name}) } @settings));
-print "\n[Operations](operations.md#settings) explains how to change them.\n";
+print "\n",
+  wrapped('[Operations](operations.md#settings) explains how to change them. A reload is enough, unless the entry says '
+	  . 'otherwise. A value without a unit is read in the unit that follows the type.');
 print_setting($_) foreach @settings;
 print "\n## Plumbing\n\n",
   wrapped('The console, the HTTP API, the sender, and the triggers and rules that risk_alert generates call these. '
@@ -171,17 +176,39 @@ sub print_object
 sub print_function
 {
 	my ($name) = @_;
-	my (%signatures, @comments);
+	my (%described, @comments);
 
 	foreach my $function (@{ $overloads{$name} })
 	{
 		my $comment = description($name, $function->{comment});
-		push @comments, $comment if !$signatures{$comment};
-		$signatures{$comment} .= signature($function);
+		push @comments, $comment if !$described{$comment};
+		push @{ $described{$comment} }, $function;
 	}
 	print "\n### $name\n";
-	print "\n```text\n$signatures{$_}```\n\n", wrapped(sentence($_)) foreach @comments;
+	foreach my $comment (@comments)
+	{
+		print "\n```text\n", map({ signature($_) } merge_overloads(@{ $described{$comment} })), "```\n\n",
+		  wrapped(sentence($comment));
+	}
 	return;
+}
+
+# Overloads that differ only in the type of one argument become one, which names all these types.
+sub merge_overloads
+{
+	my @group = @_;
+	my $json = JSON::PP->new->canonical;
+
+	foreach my $n (0 .. $#{ $group[0]{arguments} })
+	{
+		my @copies = map { $json->decode($json->encode($_)) } @group;
+		my @types = map { delete $_->{arguments}[$n]{type} } @copies;
+
+		next if grep { $json->encode($_) ne $json->encode($copies[0]) } @copies;
+		$copies[0]{arguments}[$n]{type} = join('|', map { short_type($_) } @types);
+		return $copies[0];
+	}
+	return @group;
 }
 
 sub signature
@@ -196,7 +223,26 @@ sub signature
 	  ? parenthesized($set ? 'RETURNS TABLE ' : 'RETURNS record ', @outputs)
 	  : 'RETURNS ' . ($set ? 'SETOF ' : '') . short_type($function->{result});
 
+	$result = "RETURNS the same as $_()" foreach same_result($function);
 	return length("$call $result") <= 100 ? "$call $result\n" : "$call\n$result\n";
+}
+
+# The function that the comment names and that has the same result columns, if there is one
+sub same_result
+{
+	my ($function) = @_;
+	my $columns = result_columns($function) or return;
+	my ($other) = grep { $overloads{$_} && $_ ne $function->{name} && result_columns($overloads{$_}[0]) eq $columns }
+	  $function->{comment} =~ /(\w+)\(\)/g;
+
+	return $other // ();
+}
+
+sub result_columns
+{
+	my ($function) = @_;
+
+	return join(', ', map { argument($_) } grep { $_->{is_result} } @{ $function->{arguments} });
 }
 
 # "head(a int, b text)", with a line for each argument if that is long
@@ -217,7 +263,7 @@ sub argument
 
 	$default =~ s/::[a-z ]+(?:\[\])?$//;    # the argument's type says it
 	$default =~ s/^\((.*)\)$/$1/;
-	return "$text DEFAULT $default";
+	return $default eq 'NULL' ? "[$text]" : "$text DEFAULT $default";
 }
 
 sub short_type
@@ -245,9 +291,7 @@ sub print_view
 	my @own = grep { !$is_shared{ $_->{name} } } @{ $view->{columns} };
 
 	print "\n### $view->{name}\n\n", wrapped(sentence(description($view->{name}, $view->{comment})));
-	print "\n",
-	  wrapped('Columns as in ' . link_to($like, $like) . ': ' . join(', ', map { "`$_->{name}`" } @shared) . '.')
-	  if @shared;
+	print "\n", wrapped(shared_columns($like, \%is_shared)) if @shared;
 	print "\n| column | type | description |\n|---|---|---|\n" if @own;
 	foreach my $column (@own)
 	{
@@ -255,6 +299,19 @@ sub print_view
 		print "| `$column->{name}` | ", short_type($column->{type}), " | $text |\n";
 	}
 	return;
+}
+
+# Names the columns that a view shares with an earlier one, or those that it lacks if they are fewer.
+sub shared_columns
+{
+	my ($like, $is_shared) = @_;
+	my @all = map { $_->{name} } @{ $view{$like}{columns} };
+	my @shared = map { "`$_`" } grep { $is_shared->{$_} } @all;
+	my @lacking = map { "`$_`" } grep { !$is_shared->{$_} } @all;
+	my $link = link_to($like, $like);
+
+	return "Columns as in $link: " . join(', ', @shared) . '.' if @shared <= @lacking;
+	return "All columns of $link" . (@lacking ? ' except ' . join(', ', @lacking) : '') . ', and these:';
 }
 
 sub column_key
@@ -269,15 +326,13 @@ sub print_setting
 	my ($setting) = @_;
 	my %changed_by = (
 		postmaster => 'a restart',
-		sighup => 'a reload',
 		superuser => "a reload, or SET in a superuser's session",
 		user => 'a reload, or SET in any session');
 	my $default = with_unit($setting->{boot_val} // '', $setting->{unit});
 
 	print "\n### $setting->{name}\n\n", wrapped(description($setting->{name}, $setting->{comment})), "\n";
-	print '- Type: ', setting_type($setting), "\n";
-	print '- Default: ', $default eq '' ? 'empty' : "`$default`", "\n";
-	print "- Changed by: $changed_by{ $setting->{context} }\n";
+	print wrapped('Type: ' . setting_type($setting) . '. Default: ' . ($default eq '' ? 'empty' : "`$default`") . '.'
+		  . ($setting->{context} eq 'sighup' ? '' : " Changed by $changed_by{ $setting->{context} }."));
 	return;
 }
 
@@ -290,7 +345,7 @@ sub setting_type
 	return 'one of ' . join(', ', map { "`$_`" } @{ $setting->{enumvals} }) if $type eq 'enum';
 	return $type if !defined $setting->{min_val};
 
-	$type .= " ($unit if no unit is given)" if defined $unit;
+	$type .= " ($unit)" if defined $unit;
 	my ($min, $max) = map { with_unit($_, $unit) } @$setting{ 'min_val', 'max_val' };
 
 	# These are limits of an int, and that of kilobytes differs between 32 and 64 bits.

@@ -367,9 +367,8 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.clear_hits(bigint, text, int, bool, bigint) IS
-    'clears all hits of an alert or of a refused row, or only number `hit`, and returns the clearances. Rules then skip '
-    'the entry for this name, in any capitals, spacing or accents, and for this entity, or with `any_entity` for all '
-    'entities, until the entry changes. `reason` is required. See doc/sanctions.md';
+    'clears all hits of an alert or of a refused row, or only number `hit`, and returns the clearances. They hold for '
+    'this entity, or with `any_entity` for all. `reason` is required. See doc/sanctions.md';
 REVOKE ALL ON FUNCTION risk_alert.clear_hits(bigint, text, int, bool, bigint) FROM PUBLIC;
 
 -- Withdraws this node's copy of a clearance.  Its id differs between nodes, so the copy is found by the name, entry

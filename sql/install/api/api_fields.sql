@@ -3,7 +3,7 @@
 CREATE FUNCTION risk_alert.check_events(stream text, events jsonb, need_keys bool) RETURNS jsonb
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_events';
 COMMENT ON FUNCTION risk_alert.check_events(text, jsonb, bool) IS
-    'for the API server: returns an event or an array of events unchanged, or raises the error that `decide()` would '
+    'for the API server: returns an event or an array of events unchanged, or raises the error that decide() would '
     'for an unknown field or a bad value. With `need_keys`, each event must have its key';
 REVOKE ALL ON FUNCTION risk_alert.check_events(text, jsonb, bool) FROM PUBLIC;
 

@@ -142,6 +142,5 @@ CREATE FUNCTION risk_alert.case_evidence(case_id bigint) RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._case_evidence(case_id, pg_catalog.current_setting('search_path'));
 COMMENT ON FUNCTION risk_alert.case_evidence(bigint) IS
-    'returns a case with its history, its parties and payments, the ring around them, and its alerts with their '
-    'reasons, hits, events and rows, as one printable HTML file';
+    'returns a case with its history, parties, payments and alerts as one printable HTML file';
 REVOKE ALL ON FUNCTION risk_alert.case_evidence(bigint) FROM PUBLIC;

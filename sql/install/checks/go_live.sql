@@ -83,6 +83,6 @@ CREATE FUNCTION risk_alert.go_live(without_delivery bool DEFAULT false)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._go_live(without_delivery, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.go_live(bool) IS
-    'returns the checklist for going live: whether each item is ticked, the findings that keep it open, and the cause '
-    'and remedy of the worst; `without_delivery` says that analysts watch the console or LISTEN, and need no delivery';
+    'returns the checklist for going live: each item with the findings that keep it open, and the remedy of the '
+    'worst; `without_delivery` says that analysts watch the console or LISTEN, and need no delivery';
 REVOKE ALL ON FUNCTION risk_alert.go_live(bool) FROM PUBLIC;

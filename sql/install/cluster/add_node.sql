@@ -256,8 +256,7 @@ $$;
 COMMENT ON FUNCTION risk_alert.add_node(text, text) IS
     'adds a node to the cluster, or changes its connection string: creates foreign servers, user mappings for the '
     'extension''s owner and Paxos votes on all nodes. Call it on one node for every node, including that one; '
-    '`conninfo` must name a superuser, and another host is reached only with sslmode=verify-full. If the node is a copy '
-    'of another, it drops the alerts that both have';
+    '`conninfo` must name a superuser. See doc/cluster.md';
 REVOKE ALL ON FUNCTION risk_alert.add_node(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.add_node_user(role_name text, password text) RETURNS void

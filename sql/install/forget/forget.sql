@@ -588,6 +588,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert.forget(text, text, text, text[]) IS
     'erases what risk_alert has stored about the entity with the given value in a column of the table or of a '
-    'reference, on all nodes of the stream; call it before you delete the entity''s rows. An entry that blocks the entity '
-    'stays, unless `lists` names its list';
+    'reference; call it before you delete the entity''s rows. An entry that blocks the entity stays, unless `lists` '
+    'names its list. See doc/operations.md';
 REVOKE ALL ON FUNCTION risk_alert.forget(text, text, text, text[]) FROM PUBLIC;

@@ -159,9 +159,9 @@ CREATE FUNCTION risk_alert.reserve(gate text, key text, payment jsonb, forced bo
         OUT duplicate bool, OUT score int, OUT reasons jsonb)
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_gate_reserve';
 COMMENT ON FUNCTION risk_alert.reserve(text, text, jsonb, bool) IS
-    'judges a payment, and takes room for it under the limits of a gate until `expires_at`. A shopper may see the `code`, and '
-    '`resets_at`, when the limit that has denied the payment next has more room. `duplicate` is true if the call has changed '
-    'nothing. With `forced`, the payment is recorded whatever the decision, and may be a refund. See doc/gate.md';
+    'judges a payment, and takes room for it under the limits of a gate until `expires_at`. `duplicate` is true if '
+    'the call has changed nothing. With `forced`, the payment is recorded whatever the decision, and may be a refund. '
+    'See doc/gate.md';
 REVOKE ALL ON FUNCTION risk_alert.reserve(text, text, jsonb, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.spend(gate text, key text, payment jsonb DEFAULT NULL, forced bool DEFAULT false,

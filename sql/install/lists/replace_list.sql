@@ -282,9 +282,7 @@ CREATE FUNCTION risk_alert.replace_list(list text, entries text[], expires times
                                                        risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool, bigint) IS
     'replaces the contents of a list with the given values in one step, and returns how many were added and removed. '
-    'With `cluster => true`, the default for a published list, the change is made atomically on all live nodes. '
-    'With `only_add => true`, no value is '
-    'removed, and one that is there already changes only if it would expire sooner than `expires`. If more than '
-    '`max_removed` values would be removed, nothing is changed. Without that argument, the list may shrink by '
-    'a tenth or by ten values at most';
+    '`cluster` is as in list_add(). With `only_add => true`, no value is removed, and one that is there already '
+    'changes only if it would expire sooner than `expires`. If more than `max_removed` values would be removed, '
+    'nothing is changed. Without that argument, the list may shrink by a tenth or by ten values at most';
 REVOKE ALL ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool, bigint) FROM PUBLIC;

@@ -229,8 +229,7 @@ CREATE FUNCTION risk_alert.load_model(stream text, name text, definition bytea, 
 COMMENT ON FUNCTION risk_alert.load_model(text, text, bytea, text, text[], int, text, jsonb) IS
     'loads a model, or a new version of one, and returns the version. `definition` is the content of the model''s '
     'file; `format` is xgboost, lightgbm, logistic or trees, and is detected if omitted; `inputs` lists columns, '
-    'features or expressions in the model''s order; `calibration` corrects the probability. See doc/models.md and '
-    'doc/exact/models.md';
+    'features or expressions in the model''s order; `calibration` corrects the probability. See doc/exact/models.md';
 REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, bytea, text, text[], int, text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.load_model(stream text, name text, definition text, format text DEFAULT NULL,
@@ -244,8 +243,7 @@ CREATE FUNCTION risk_alert.load_model(stream text, name text, definition text, f
 COMMENT ON FUNCTION risk_alert.load_model(text, text, text, text, text[], int, text, jsonb) IS
     'loads a model, or a new version of one, and returns the version. `definition` is the content of the model''s '
     'file; `format` is xgboost, lightgbm, logistic or trees, and is detected if omitted; `inputs` lists columns, '
-    'features or expressions in the model''s order; `calibration` corrects the probability. See doc/models.md and '
-    'doc/exact/models.md';
+    'features or expressions in the model''s order; `calibration` corrects the probability. See doc/exact/models.md';
 REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, text, text, text[], int, text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.load_model(stream text, name text, definition jsonb, format text DEFAULT NULL,
@@ -259,8 +257,7 @@ CREATE FUNCTION risk_alert.load_model(stream text, name text, definition jsonb, 
 COMMENT ON FUNCTION risk_alert.load_model(text, text, jsonb, text, text[], int, text, jsonb) IS
     'loads a model, or a new version of one, and returns the version. `definition` is the content of the model''s '
     'file; `format` is xgboost, lightgbm, logistic or trees, and is detected if omitted; `inputs` lists columns, '
-    'features or expressions in the model''s order; `calibration` corrects the probability. See doc/models.md and '
-    'doc/exact/models.md';
+    'features or expressions in the model''s order; `calibration` corrects the probability. See doc/exact/models.md';
 REVOKE ALL ON FUNCTION risk_alert.load_model(text, text, jsonb, text, text[], int, text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._find_model(s risk_alert.stream, model_name text, its_version int)

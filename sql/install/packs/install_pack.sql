@@ -192,7 +192,6 @@ END;
 COMMENT ON FUNCTION risk_alert.install_pack(text, text, jsonb, interval, text) IS
     'adds the rules of a pack to a stream as shadow rules, and returns for each how many alerts a day it would raise. '
     '`pack` is a name from the view packs, or a text as export_rules() writes it. `columns` maps the pack''s columns '
-    'to columns or expressions of the table; rules that lack one are left out. `backtest` is the length of the period '
-    'to test on, and `prefix` begins the names of the new rules and features. Existing rules stay as they are. See '
-    'doc/packs.md';
+    'to columns or expressions of the table. `backtest` is the length of the period to test on, and `prefix` begins '
+    'the names of the new rules and features. See doc/packs.md';
 REVOKE ALL ON FUNCTION risk_alert.install_pack(text, text, jsonb, interval, text) FROM PUBLIC;

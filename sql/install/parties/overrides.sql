@@ -115,10 +115,10 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.override_limit(text, text, jsonb, numeric, timestamptz, text) IS
-    'gives one entity a higher or lower maximum under a limit, until a time or for good; a null `maximum` restores the '
-    'usual one. `entity` has the parts of the limit''s entity, as in ''{"card_id": 7}'', or the columns from '
-    'which they are computed; for a limit on all rows together it is ''{}''. `note` is required. Returns '
-    'active, or pending if it needs approval. See doc/parties.md';
+    'gives one entity a higher or lower maximum under a limit, until a time or for good; a null `maximum` restores '
+    'the usual one. `entity` has the parts of the limit''s entity, as in ''{"card_id": 7}'', or the columns from '
+    'which they are computed; for a limit on all rows together it is ''{}''. `note` and the result are as in '
+    'block_party(). See doc/parties.md';
 REVOKE ALL ON FUNCTION risk_alert.override_limit(text, text, jsonb, numeric, timestamptz, text) FROM PUBLIC;
 
 -- Ends the overrides of limits that are dropped or get another entity.  Otherwise the maximum of card 7 would apply

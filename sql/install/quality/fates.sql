@@ -275,9 +275,8 @@ BEGIN ATOMIC
     SELECT * FROM risk_alert_internal._payment_fates(stream, from_time, to_time, event_keys, pg_catalog.current_setting('search_path'));
 END;
 COMMENT ON FUNCTION risk_alert.payment_fates(text, timestamptz, timestamptz, text[]) IS
-    'returns the stored and refused payments of a period, or those with `event_keys`. The `fate` is paid, open, '
-    'void, waiting, refused by the rules, denied by a person, or expired at its deadline. `is_fraud` is true by the '
-    'stream''s label or by an analyst''s word. See doc/exact/desk.md';
+    'returns the stored and refused payments of a period, or those with `event_keys`. Each has its `fate` and '
+    '`is_fraud`. See doc/exact/desk.md';
 REVOKE ALL ON FUNCTION risk_alert.payment_fates(text, timestamptz, timestamptz, text[]) FROM PUBLIC;
 
 CREATE TYPE risk_alert_internal._figures AS (

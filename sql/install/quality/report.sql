@@ -481,7 +481,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.report(text, timestamptz, timestamptz, text, interval) IS
-    'returns a self-contained HTML page about a stream''s payments and alerts in a period, with its figures(); with a '
-    'label, also about the frauds that had an alert, and the rules'' recall. `label` and `label_delay` are as in backtest(). '
-    'With a null `stream`, it has the figures and verdicts of all streams together';
+    'returns a self-contained HTML page about a stream''s payments and alerts in a period, with its figures(). '
+    '`label` and `label_delay` are as in backtest(), and add the rules'' recall. With a null `stream`, it has the '
+    'figures and verdicts of all streams together';
 REVOKE ALL ON FUNCTION risk_alert.report(text, timestamptz, timestamptz, text, interval) FROM PUBLIC;

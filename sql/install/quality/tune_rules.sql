@@ -379,7 +379,7 @@ BEGIN ATOMIC
                                            pg_catalog.current_setting('search_path')) t;
 END;
 COMMENT ON FUNCTION risk_alert.tune_rules(text, double precision, bool, double precision, text, interval, text, timestamptz, timestamptz) IS
-    'fits the thresholds of a stream''s active and shadow rules to its history, so that together they fire for at most `per_thousand` of '
-    '1,000 events, or for `per_day` events. Returns each rule''s old and new condition and status, with figures from a later period; '
-    'the row whose `rule` is NULL covers all tuned rules. Only `apply` changes anything. See doc/tuning.md';
+    'fits the thresholds of a stream''s active and shadow rules to its history, so that together they fire for at '
+    'most `per_thousand` of 1,000 events, or for `per_day` events. It returns a row for each rule; the one whose '
+    '`rule` is NULL covers all tuned rules. Only `apply` changes anything. See doc/tuning.md';
 REVOKE ALL ON FUNCTION risk_alert.tune_rules(text, double precision, bool, double precision, text, interval, text, timestamptz, timestamptz) FROM PUBLIC;

@@ -349,8 +349,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.settle_review(text, text, text, text, bool, int) IS
-    'approves or denies a waiting payment, and resolves its alert once each event in it has a verdict. An approval also '
-    'clears the payment''s sanctions hits, and then needs a `note`. Returns false if the payment has that verdict '
-    'already. It fails if the payment has changed since `if_revision` from view reviews, or for an approval without '
-    'that, since the caller has claimed it. See doc/reviews.md';
+    'approves or denies a waiting payment, and resolves its alert once each event in it has a verdict. An approval '
+    'also clears its sanctions hits. Returns false if the payment has that verdict already. See doc/exact/desk.md for '
+    '`take_over` and `if_revision`';
 REVOKE ALL ON FUNCTION risk_alert.settle_review(text, text, text, text, bool, int) FROM PUBLIC;

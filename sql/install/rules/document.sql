@@ -234,8 +234,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.export_rules(text) IS
-    'returns an SQL statement that sets up the stream in another database: its settings, life cycle, screen, references, '
-    'features, limits, sanctions checks, models and rules. Comments name the lists and indexes that it needs. See doc/rules.md';
+    'returns an SQL statement that sets up the stream in another database. See doc/files.md';
 REVOKE ALL ON FUNCTION risk_alert.export_rules(text) FROM PUBLIC;
 
 -- Returns the objects of a document.  Its settings count as one object of the member "stream".

@@ -397,9 +397,9 @@ CREATE FUNCTION risk_alert.import_rules(stream text, rules jsonb, overwrite bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._import_document(stream, rules, overwrite, pg_catalog.current_setting('search_path'));
 COMMENT ON FUNCTION risk_alert.import_rules(text, jsonb, bool) IS
-    'makes a stream what a document says, as export_rules() writes it, and returns the version of the rule set. It watches the '
-    'table if need be. Objects that do not differ are kept. Without `overwrite`, it fails if it would undo a change that the '
-    'author of the document has not seen. See doc/rules.md';
+    'makes a stream what a document says, as export_rules() writes it, and returns the version of the rule set. '
+    'Without `overwrite`, it fails if it would undo a change that the author of the document has not seen. See '
+    'doc/files.md';
 REVOKE ALL ON FUNCTION risk_alert.import_rules(text, jsonb, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.import_rules(stream text, rules text, overwrite bool DEFAULT false) RETURNS bigint

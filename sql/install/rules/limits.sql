@@ -267,14 +267,12 @@ AS $$
       FROM risk_alert_internal._try_limit($1, $2) t
 $$;
 COMMENT ON FUNCTION risk_alert.create_limit(text, text, text, text, interval, anycompatible, text, text, text, text, text, bool, numeric) IS
-    'creates a limit: the sum of `amount` over each `entity`''s rows of a window must not exceed `maximum`, which is a '
-    'number or the text of an expression. Without `amount`, rows are counted. `within`, `since` and `filter` are as in '
-    'create_feature(), and `status` as in create_rule(). With `refunds`, rows with a negative amount make room. '
-    '`since` can also be hour, day, week, month, quarter, year, ever or payment. Periods follow the clocks of `zone` (UTC by '
-    'default) and repeat from `anchor`; both can be expressions. `warn_at` is the share of the maximum that raises an alert. '
-    'If the stream has no screen, it gets one that refuses with an '
-    'error. A notice says what the limit makes of the latest rows. It fails if the limit would add up several currencies, '
-    'take most rows for refunds, or read local times. See doc/limits.md';
+    'creates a limit: the sum of `amount` over each `entity`''s rows of a window must not exceed `maximum`, which is '
+    'a number or the text of an expression. Without `amount`, rows are counted. `within`, `since` and `filter` are as '
+    'in create_feature(), and `status` as in create_rule(). With `refunds`, rows with a negative amount make room. '
+    '`since` can also be hour, day, week, month, quarter, year, ever or payment. Periods follow the clocks of `zone` '
+    '(UTC by default) and repeat from `anchor`; both can be expressions. `warn_at` is the share of the maximum that '
+    'raises an alert. If the stream has no screen, it gets one. See doc/limits.md';
 REVOKE ALL ON FUNCTION risk_alert.create_limit(text, text, text, text, interval, anycompatible, text, text, text, text, text, bool, numeric)
     FROM PUBLIC;
 

@@ -69,7 +69,7 @@ REVOKE ALL ON FUNCTION risk_alert.explain_name_score(text, text) FROM PUBLIC;
 CREATE FUNCTION risk_alert.explain_name_score(a text, b text, version integer) RETURNS text
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_explain_name_score';
 COMMENT ON FUNCTION risk_alert.explain_name_score(text, text, integer) IS
-    'returns which words of two names a version of name_score() has paired, and which are left';
+    'the same for a given version of the score';
 REVOKE ALL ON FUNCTION risk_alert.explain_name_score(text, text, integer) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.name_score_version(version integer DEFAULT 3) RETURNS text

@@ -153,9 +153,9 @@ BEGIN ATOMIC
     SELECT * FROM risk_alert_internal._plan_rules(stream, rules, pg_catalog.current_setting('search_path'));
 END;
 COMMENT ON FUNCTION risk_alert.plan_rules(text, jsonb) IS
-    'says what import_rules() would do, and changes nothing. The `action` of a row is add, change or remove for an object, need '
-    'for a missing list or index, fail if the import would be refused, and compare for the decisions on the latest 1,000 '
-    'payments. See doc/rules.md';
+    'says what import_rules() would do, and changes nothing. The `action` of a row is add, change or remove for an '
+    'object, need for a missing list or index, fail if the import would be refused, and compare for the decisions on '
+    'the latest 1,000 payments. See doc/files.md';
 REVOKE ALL ON FUNCTION risk_alert.plan_rules(text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.plan_rules(stream text, rules text) RETURNS TABLE (action text, kind text, name text, description text)

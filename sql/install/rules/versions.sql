@@ -179,7 +179,7 @@ CREATE FUNCTION risk_alert.restore_rule_set(stream text, version bigint, overwri
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._restore_rule_set(stream, version, overwrite, seen, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.restore_rule_set(text, bigint, bool, bigint) IS
-    'restores an earlier version of a stream as a new version, and returns its number. Objects that do not differ are kept, and '
-    'so are a life cycle and a screen that the version lacks. Without `overwrite`, it fails if it would undo a change made after '
-    'the version `seen`. Without that, it fails if it would undo another role''s change, or switch off a limit or a sanctions check';
+    'restores an earlier version of a stream as a new version, and returns its number. Without `overwrite`, it fails '
+    'if it would undo a change that the caller has not seen; `seen` names the latest version that the caller has '
+    'looked at. See doc/exact/changes.md';
 REVOKE ALL ON FUNCTION risk_alert.restore_rule_set(text, bigint, bool, bigint) FROM PUBLIC;

@@ -225,9 +225,9 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.compare_customers(bool) IS
-    'compares stored customers with what has changed in the sanctions lists, without waiting for the background process that '
-    'does so. With `whole_lists`, it compares them with all entries, as is needed after an import under session_replication_role. '
-    'Returns for each comparison that was due how many rows it scored, how many alerts it raised, and any failure';
+    'compares stored customers with what has changed in the sanctions lists, without waiting for the background '
+    'process that does so. With `whole_lists`, it compares them with all entries. Returns for each comparison that '
+    'was due how many rows it scored, how many alerts it raised, and any failure';
 REVOKE ALL ON FUNCTION risk_alert.compare_customers(bool) FROM PUBLIC;
 
 -- Chooses the comparison that has waited longest.  A failed one is due again after a minute, and one that has only left

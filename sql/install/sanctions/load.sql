@@ -416,10 +416,9 @@ BEGIN ATOMIC
     SELECT * FROM risk_alert_internal._load_sanctions(list, force, risk_alert_internal._ticket());
 END;
 COMMENT ON FUNCTION risk_alert.load_sanctions(text, bool) IS
-    'loads a sanctions list (ofac, un, eu, uk, us_csl, opensanctions, or a further dataset such as opensanctions_peps) from the '
-    'files that add_sanctions_file() has passed. Returns how many entries and names it has, and how many names were added, '
-    'changed and delisted. `force` accepts files that seem cut short or old, have many odd records, or delist '
-    'more than a tenth. See doc/sanctions.md';
+    'loads a sanctions list from the files that add_sanctions_file() has passed. Returns how many entries and names '
+    'it has, and how many names were added, changed and delisted. `force` accepts files that seem incomplete or '
+    'outdated. See doc/sanctions.md';
 REVOKE ALL ON FUNCTION risk_alert.load_sanctions(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._lock_sanctions_list(of_list text) RETURNS void

@@ -268,13 +268,11 @@ CREATE FUNCTION risk_alert.create_sanctions_rules(stream text, party text DEFAUL
         'customers', customers, 'threshold', threshold, 'decision', decision, 'status', status, 'lists', lists, 'embargo', embargo,
         'iban', iban, 'bic', bic, 'address', address), pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text, text, text, text, text, text) IS
-    'creates the references and rules that check a stream against the loaded sanctions lists, and returns the names of the '
-    'rules, which begin with `name`. `party` is the column or expression with the name to check. A certain hit gets `decision` '
-    '(deny or review), and other hits wait for an analyst if the stream can hold a payment. A `birth_date` or `country` that '
-    'contradicts the entry lowers a hit to review. `identifier` must match exactly, and `free_text` and `address` are '
-    'searched for names, identifiers and embargoed countries. '
-    '`lists` restricts the check to some lists, separated by commas. `embargo` names your list of country codes, against which '
-    '`iban`, `bic` and `country` are checked. With `customers`, stored rows are compared too, now and after each load. See '
-    'doc/sanctions.md';
+    'creates the references and rules that check a stream against the loaded sanctions lists, and returns the names '
+    'of the rules, which begin with `name`. `party` is the column or expression with the name to check. `birth_date`, '
+    '`country`, `identifier`, `free_text` and `address` name further columns to compare. A certain hit gets '
+    '`decision` (deny or review). `lists` restricts the check to some lists, separated by commas. `embargo` names '
+    'your list of country codes, against which `iban`, `bic` and `country` are checked. With `customers`, stored rows '
+    'are compared too, now and after each load. See doc/sanctions.md';
 REVOKE ALL ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text, text, text, text, text, text)
     FROM PUBLIC;

@@ -107,7 +107,7 @@ CREATE FUNCTION risk_alert.upgrade_sanctions_rules(stream text, lists text DEFAU
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._upgrade_sanctions_rules(stream, lists, name, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.upgrade_sanctions_rules(text, text, text) IS
-    'moves a stream''s sanctions checks, or only the one called `name`, to what create_sanctions_rules() makes today. Uncertain hits then wait '
-    'for an analyst if the stream can hold a payment, and are otherwise denied. `lists` sets which lists the checks use. '
-    'Clearances stay. Returns the names of the new rules. See doc/sanctions.md';
+    'moves a stream''s sanctions checks, or only the one called `name`, to what create_sanctions_rules() makes today. '
+    'Uncertain hits then wait for an analyst if the stream can hold a payment, and are otherwise denied. `lists` sets '
+    'which lists the checks use. Returns the names of the new rules. See doc/sanctions.md';
 REVOKE ALL ON FUNCTION risk_alert.upgrade_sanctions_rules(text, text, text) FROM PUBLIC;

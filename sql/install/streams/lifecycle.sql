@@ -246,20 +246,20 @@ BEGIN ATOMIC
     SELECT risk_alert_internal._try_paid(stream);
 END;
 COMMENT ON FUNCTION risk_alert.set_lifecycle(text, text, text, text, text) IS
-    'says what the states of a stream''s rows mean. Each argument is a condition on the row: `draft` is true while nothing '
-    'is promised, `paid` once the money leaves, `void` if it never will, and `forced` for a row that reports what has '
-    'happened already. Any other row is open. Omitted conditions stay, an empty one is removed, and a call without any '
-    'removes the life cycle. The stream gets a screen if it has none. With `paid`, a row that needs a review waits for a '
-    'day, unless the stream has another `review_within`. See doc/your-schema.md';
+    'says what the states of a stream''s rows mean. Each argument is a condition on the row: `draft` is true while '
+    'nothing is promised, `paid` once the money leaves, `void` if it never will, and `forced` for a row that reports '
+    'what has happened already. Any other row is open. Omitted conditions stay, an empty one is removed, and a call '
+    'without any removes the life cycle. The stream gets a screen if it has none, and with `paid` a `review_within` '
+    'of one day by default. See doc/your-schema.md';
 REVOKE ALL ON FUNCTION risk_alert.set_lifecycle(text, text, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.payable(stream text, event_keys text[])
     RETURNS TABLE (event_key text, payable bool, decision text, limit_name text, reason text)
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_payable';
 COMMENT ON FUNCTION risk_alert.payable(text, text[]) IS
-    'tells for each key whether its row could become paid now, and otherwise the `decision`, limit and reason that would '
-    'stop it. The keys are taken in order, so that the rows count each other. Nothing is changed. '
-    'Needs role scorer, and SELECT on the table. See doc/your-schema.md';
+    'tells for each key whether its row could become paid now, and otherwise the `decision`, limit and reason that '
+    'would stop it. The keys are taken in order, so that the rows count each other. Nothing is changed. It needs '
+    'SELECT on the table. See doc/your-schema.md';
 REVOKE ALL ON FUNCTION risk_alert.payable(text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.column_values(table_name regclass, column_name text) RETURNS SETOF text

@@ -321,7 +321,7 @@ BEGIN ATOMIC
 END;
 COMMENT ON FUNCTION risk_alert.linked_entities(text, text, text, int, interval, timestamptz, int, int, text) IS
     'returns the entities that share events with a value of column `entity`, directly or in up to `steps` steps, with '
-    'their alerts, confirmed frauds and links. It reads the events `within` that long of the time `around`, by default the '
-    'entity''s latest event, and does not pass through hubs. `via` lists the columns to follow, as in '
-    '''device, payer = payee''. See doc/reviews.md';
+    'their alerts, confirmed frauds and links. It reads the events `within` that long of the time `around`, by '
+    'default the entity''s latest event, and does not pass through hubs. `via` lists the columns to follow, as in '
+    '''device, payer = payee''. See doc/exact/reviews.md';
 REVOKE ALL ON FUNCTION risk_alert.linked_entities(text, text, text, int, interval, timestamptz, int, int, text) FROM PUBLIC;

@@ -508,8 +508,7 @@ CREATE FUNCTION risk_alert.drop_screen(stream text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._drop_screen(stream, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.drop_screen(text) IS
-    'stops screening a stream by dropping the trigger. The transaction fails unless it adds another screen, if payments '
-    'wait for a verdict, or if a limit, a life cycle or a sanctions check needs one';
+    'stops screening a stream by dropping the trigger. See doc/exact/changes.md for when that is refused';
 REVOKE ALL ON FUNCTION risk_alert.drop_screen(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._screen_options(s risk_alert.stream) RETURNS jsonb
