@@ -18,7 +18,6 @@
 
 #include "access/htup_details.h"
 #include "access/xact.h"
-#include "catalog/pg_trigger.h"
 #include "executor/tuptable.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
@@ -59,6 +58,7 @@
 #include "screen/row/row.h"
 #include "screen/row/setup.h"
 #include "screen/row/statements.h"
+#include "screen/score/altered.h"
 #include "screen/score/limits.h"
 #include "screen/screen.h"
 #include "screen/stats/stalls.h"
@@ -123,8 +123,7 @@ static RaRowChange classify_stored(int32 stream_id, Relation rel, TupleTableSlot
 static void check_time(const Change *change, TupleTableSlot *old, const RaRowChange *classified,
 					   const RaDecided *decided);
 static const char *check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransition *transition);
-static void check_altered(const Change *change, TupleTableSlot *old, const RaTransition *transition,
-						  const RaRuling *ruling);
+static void check_altered(const Change *change, TupleTableSlot *old, const RaTransition *transition);
 static bool may_exceed_shared(const Change *change, const RaTransition *transition);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
@@ -225,6 +224,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		else if (transition->limit_alert == NULL && may_exceed_shared(&change, transition))
 			transition->limit_alert = check_limits(&change, op, old, transition);
 	}
+	check_altered(&change, old, transition);
 	if (change.cuts_refund && transition->limit_alert == NULL)
 		transition->limit_alert = "a refund that had made room under a limit was taken back";
 	if (old == NULL)
@@ -232,7 +232,6 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	if (decided != NULL)
 	{
 		ruling = judge_insert(&change, decided);
-		check_altered(&change, old, transition, &ruling);
 		ra_review_stored(stream_id, rel, old, row, false, &classified, &ruling);
 		return ra_ruling_pack(&ruling, ruling_len);
 	}
@@ -250,8 +249,6 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	moves_maximum = raised && change.moves_maximum;
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
 	ruling = judge_update(&change, raised);
-	if (raised)
-		check_altered(&change, old, transition, &ruling);
 
 	/* the screen skips a limit to which an UPDATE adds nothing, so the worker must check it */
 	if (moves_maximum)
@@ -335,23 +332,23 @@ check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransit
 	return ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored], transition);
 }
 
-/* Judge a stored row again if a trigger after the screen may have changed what the rules read */
+/* Judge a stored row again if a trigger after the screen has changed what a rule reads */
 static void
-check_altered(const Change *change, TupleTableSlot *old, const RaTransition *transition,
-			  const RaRuling *ruling)
+check_altered(const Change *change, TupleTableSlot *old, const RaTransition *transition)
 {
-	int16		event = old != NULL ? TRIGGER_TYPE_UPDATE : TRIGGER_TYPE_INSERT;
-	const Trigger *trigger;
+	int			stored = change->slots[1] != NULL;
+	RaRow		old_row;
+	List	   *rule_ids;
 
-	if (!ruling->rescore || ruling->denied || transition->forced || transition->to < RA_OPEN ||
-		ruling->alert == RA_RULING_PASSED)
+	if (!change->measured || !ra_may_be_altered(change->rel, old != NULL, transition))
 		return;
-
-	/* a screen with a WHEN condition, or only for INSERT, is meant to leave rows out */
-	trigger = ra_screen_trigger(change->rel);
-	if (trigger != NULL && (trigger->tgtype & event) != 0 && trigger->tgqual == NULL &&
-		ra_has_later_triggers(change->rel, trigger, event))
-		ra_screen_judge_altered(change->stream_id, change->rel, trigger, old, change->slots[0]);
+	if (old != NULL)
+		ra_screen_row(change->rel, change->rs, old, true, &old_row);
+	rule_ids = ra_altered_rules(change->rs, old != NULL ? &old_row : NULL, &change->rows[stored],
+								transition);
+	if (rule_ids != NIL &&
+		!ra_is_marked(change->rel, ra_screen_trigger(change->rel), change->slots[stored], RA_DENY))
+		ra_screen_judge_altered(change->stream_id, change->rel, old, change->slots[stored], rule_ids);
 }
 
 /*

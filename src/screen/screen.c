@@ -59,6 +59,7 @@
 #include "screen/review/verdict.h"
 #include "screen/row/mark.h"
 #include "screen/row/setup.h"
+#include "screen/score/altered.h"
 #include "screen/score/decide.h"
 #include "screen/score/limits.h"
 #include "screen/score/reserve.h"
@@ -138,6 +139,7 @@ typedef struct Row
 
 PG_FUNCTION_INFO_V1(ra_screen);
 
+static void remember_inputs(const Row *row);
 static void judge(Row *row, const Trigger *trigger);
 static void stop_if_due(RaScreen *screen, RaScreening *statement);
 static const char *check_stored(RaScreen *screen, const Trigger *trigger);
@@ -196,11 +198,29 @@ ra_screen(PG_FUNCTION_ARGS)
 		ra_limits_remember(&row.screen, result);
 	if (result != NULL && row.kind != ROW_SETTLED && row.kind != ROW_DUPLICATE)
 		ra_payment_remember(&row.screen);
+	if (result != NULL)
+		remember_inputs(&row);
 
 	ra_screen_unlock(row.locks);
 	if (ra_owner_hooks != NULL)
 		ra_owner_hooks->settle(result != NULL);
 	return PointerGetDatum(result);
+}
+
+/* Remember what the rules have read, if a later trigger can change the row */
+static void
+remember_inputs(const Row *row)
+{
+	/* a returning row has not been classified, but counts as a new one once it is stored */
+	static const RaTransition returns = {RA_ABSENT, RA_OPEN, RA_RELEASE};
+	const RaScreen *screen = &row->screen;
+	const RaTransition *transition = row->kind == ROW_RETURNING ? &returns :
+		&screen->change.transition;
+	bool		is_update = screen->replaced != NULL;
+
+	if (screen->readable && ra_may_be_altered(screen->rel, is_update, transition))
+		ra_altered_remember(screen->rs, is_update ? &screen->old_row : NULL, &screen->row,
+							transition);
 }
 
 /*
@@ -258,29 +278,15 @@ ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger, Tu
 	(void) check_stored(&screen, trigger);
 }
 
-/*
- * Rules on windows are left out, as at a payout.  The statement's later rows are stored by now, and
- * would count against this one.
- */
 void
-ra_screen_judge_altered(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-						TupleTableSlot *stored)
+ra_screen_judge_altered(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *stored,
+						const List *rule_ids)
 {
 	RaScreen	screen = {.stream_id = stream_id, .rel = rel, .slot = stored, .overwritten = old,
-	.change.scored = RA_SCORED_ALWAYS};
+	.change = {.scored = RA_SCORED_ALWAYS, .may_use_pass = true}, .altered = rule_ids};
 
 	ra_payout_begin(&screen);
-	if (old != NULL)
-	{
-		RaScreen	former = screen;
-
-		former.slot = old;
-		former.baseline = true;
-		(void) check_stored(&former, trigger);
-		if (former.decision == RA_DENY)
-			return;
-	}
-	(void) check_stored(&screen, trigger);
+	(void) check_stored(&screen, ra_screen_trigger(rel));
 }
 
 void
@@ -339,7 +345,7 @@ stop_if_due(RaScreen *screen, RaScreening *statement)
  * Score a row that is already stored, and raise an error if it is stopped.  It is scored like an
  * UPDATE that replaces the row by itself, so that it counts only once.  A forced row is never
  * refused.  Returns the reason for an alert if a forced row exceeds a limit or cannot be checked,
- * and otherwise NULL.  For a baseline, this only sets stored->decision.
+ * and otherwise NULL.
  */
 static const char *
 check_stored(RaScreen *stored, const Trigger *trigger)
@@ -361,7 +367,7 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	screen->would_mark = screen->overwritten == NULL && options->on_deny == RA_DENY_MARK;
 	if (limits_only)
 		screen->on_failure = RA_FAIL_OPEN;
-	else if (screen->question.at_payout)
+	if (screen->altered != NIL)
 		screen->concurrency = RA_CONCURRENCY_COMMITTED;
 	statement.patience = ra_screening_patience(options);
 	screen->cxt = CurrentMemoryContext;
@@ -373,11 +379,10 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	statement.screen = *screen;
 	row.kind = screen->change.scored == RA_SCORED_NEVER ? ROW_SETTLED : ROW_CHANGED;
 	judge(&row, trigger);
-	stored->decision = screen->decision;
 
 	/* the limits may have been dropped since the statement began */
-	if (!forced && !screen->baseline &&
-		(!limits_only || screen->rs == NULL || screen->rs->has_limits))
+	if (!forced && (!limits_only || screen->rs == NULL || screen->rs->has_limits) &&
+		(screen->altered == NIL || ra_altered_rules_matter(screen, screen->altered)))
 	{
 		stop_if_due(screen, &statement);
 		if (screen->dry_run && ra_screen_is_complete(screen))

@@ -29,12 +29,9 @@ extern const char *ra_screen_stored(int32 stream_id, Relation rel, const Trigger
 extern void ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger,
 								   TupleTableSlot *stored, const RaRowChange *change);
 
-/*
- * Raise an error if a rule that reads no window denies a stored row which a later trigger may have
- * changed.  An UPDATE passes if such a rule also denies the old version.
- */
-extern void ra_screen_judge_altered(int32 stream_id, Relation rel, const Trigger *trigger,
-									TupleTableSlot *old, TupleTableSlot *stored);
+/* Raise an error if a stored row is denied because of one of these rules; see score/altered.c */
+extern void ra_screen_judge_altered(int32 stream_id, Relation rel, TupleTableSlot *old,
+									TupleTableSlot *stored, const List *rule_ids);
 
 /*
  * Raise the error that an UPDATE from "old" to "new" would get, without storing or recording

@@ -14,7 +14,7 @@ BEGIN
     RETURN NEW;
 END $$;
 CREATE TRIGGER set_country BEFORE INSERT OR UPDATE ON lt FOR EACH ROW EXECUTE FUNCTION lt_locate();
-SELECT FROM watch('lt', 'at', entity => 'card');
+SELECT FROM watch('lt', 'at', entity => 'card'), alter_stream('lt', parties => '{"card": "card"}');
 SELECT FROM create_list('lt_countries');
 SELECT FROM list_add('lt_countries', 'XX');
 SELECT FROM create_rule('lt', 'embargo', $$in_list('lt_countries', country)$$, decision => 'deny', reason => 'from {country}');
@@ -30,12 +30,35 @@ UPDATE lt SET ip = 'near' WHERE id = 2 RETURNING country, decision;
 SELECT FROM drain();
 SELECT entity, reason FROM open_alerts WHERE stream = 'lt' ORDER BY 1;
 
+-- claim: a pass lifts that refusal
+SELECT pass_once('lt', '1', note => 'a diplomat');
+INSERT INTO lt (id, card, amount, ip) VALUES (1, 1, 10, 'far') RETURNING country;
+
 -- claim: the later rows of a statement do not count against the earlier ones
 INSERT INTO lt (id, card, amount, ip) SELECT i, 3, 10, 'home' FROM generate_series(3, 5) i RETURNING id, decision;
 
 -- claim: a row that the rules deny by now can still be lowered
 SELECT FROM create_rule('lt', 'closed', $$country = 'FR' AND amount > 0$$, decision => 'deny');
 UPDATE lt SET amount = 5 WHERE id = 2 RETURNING amount, decision;
+
+-- claim: a row that is deleted and put back is not judged again
+BEGIN;
+DELETE FROM lt WHERE id = 2 RETURNING at \gset
+INSERT INTO lt (id, card, amount, ip, country, at) VALUES (2, 2, 5, 'near', 'FR', :'at') RETURNING decision;
+COMMIT;
+
+-- claim: a rule whose columns the trigger has left alone does not see the payment's own effects
+CREATE TABLE lt_accounts AS SELECT 20 AS card, 100 AS balance;
+ALTER TABLE lt_accounts ADD PRIMARY KEY (card);
+CREATE FUNCTION lt_debit() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    UPDATE lt_accounts SET balance = balance - NEW.amount WHERE card = NEW.card;
+    RETURN NULL;
+END $$;
+CREATE TRIGGER debit AFTER INSERT ON lt FOR EACH ROW EXECUTE FUNCTION lt_debit();
+SELECT FROM create_reference('lt', 'account', 'lt_accounts', 'account.card = event.card');
+SELECT FROM create_rule('lt', 'funds', 'amount > account.balance', decision => 'deny');
+INSERT INTO lt (id, card, amount, ip) VALUES (20, 20, 60, 'home') RETURNING decision;
 
 -- claim: the same holds under a life cycle, which leaves void and forced rows alone
 SELECT FROM set_lifecycle('lt', paid => $$status = 'paid'$$, void => $$status = 'failed'$$, forced => 'imported');
@@ -44,10 +67,32 @@ INSERT INTO lt (id, card, amount, ip, status) VALUES (7, 7, 10, 'far', 'failed')
 INSERT INTO lt (id, card, amount, ip, status, imported) VALUES (8, 8, 10, 'far', 'paid', true) RETURNING id;
 INSERT INTO lt (id, card, amount, ip, status) VALUES (9, 9, 10, 'home', 'paid') RETURNING decision;
 
+-- claim: a paid row keeps its decision
+UPDATE lt SET ip = 'far' WHERE id = 9 RETURNING country, decision;
+
+-- claim: a draft is judged when it is released, even if the trigger only restores its old value
+ALTER TABLE lt ALTER at DROP DEFAULT;
+SELECT FROM set_lifecycle('lt', draft => $$status = 'draft'$$);
+INSERT INTO lt (id, card, amount, ip, status) VALUES (10, 10, 10, 'far', 'draft');
+UPDATE lt SET status = 'new', country = NULL WHERE id = 10;
+
+-- claim: so is a row that moves to another partition
+CREATE TABLE lt_parts (id int, part int, ip text, country text, at timestamptz DEFAULT now(), PRIMARY KEY (id, part)) PARTITION BY LIST (part);
+CREATE TABLE lt_one PARTITION OF lt_parts FOR VALUES IN (1);
+CREATE TABLE lt_two PARTITION OF lt_parts FOR VALUES IN (2);
+CREATE TRIGGER set_country BEFORE INSERT OR UPDATE ON lt_parts FOR EACH ROW EXECUTE FUNCTION lt_locate();
+SELECT FROM watch('lt_parts', 'at'), add_screen('lt_parts');
+INSERT INTO lt_parts VALUES (1, 1, 'home'), (2, 1, 'far');
+SELECT FROM create_rule('lt_parts', 'embargo', $$country = 'XX'$$, decision => 'deny');
+UPDATE lt_parts SET part = 2, ip = 'far' WHERE id = 1;
+UPDATE lt_parts SET part = 2 RETURNING id, country;
+
+SELECT FROM unwatch('lt_parts', force => true);
 SELECT FROM unwatch('lt', force => true);
 SELECT FROM drop_list('lt_countries');
-DELETE FROM risk_alert.alert WHERE stream = 'lt';
-DELETE FROM risk_alert.rule_hour WHERE stream = 'lt';
-DELETE FROM risk_alert.refused_event WHERE stream = 'lt';
-DROP TABLE lt;
-DROP FUNCTION lt_locate;
+DELETE FROM risk_alert.alert WHERE stream IN ('lt', 'lt_parts');
+DELETE FROM risk_alert.rule_hour WHERE stream IN ('lt', 'lt_parts');
+DELETE FROM risk_alert.refused_event WHERE stream IN ('lt', 'lt_parts');
+DELETE FROM risk_alert.party_action;
+DROP TABLE lt, lt_accounts, lt_parts;
+DROP FUNCTION lt_locate, lt_debit;

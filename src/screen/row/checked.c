@@ -61,7 +61,7 @@ ra_checked_remember(RaRowCheck check, MemoryContext lifetime, uint64 hash, int32
 		 * limit twice does no harm, and equal rows may have fitted only because a later trigger has
 		 * skipped some of them.
 		 */
-		entry->rows = found && check == RA_CHECKED_PAYMENT ? entry->rows + 1 : 1;
+		entry->rows = found && check != RA_CHECKED_LIMITS ? entry->rows + 1 : 1;
 	}
 	checked->latest = hash;
 	checked->exposed_stream = exposed_stream;

@@ -11,7 +11,8 @@
 typedef enum RaRowCheck
 {
 	RA_CHECKED_LIMITS,			/* see score/limits.c */
-	RA_CHECKED_PAYMENT			/* see payment/payment.c */
+	RA_CHECKED_PAYMENT,			/* see payment/payment.c */
+	RA_CHECKED_RULE				/* see score/altered.c */
 } RaRowCheck;
 
 /*

@@ -57,6 +57,8 @@ typedef struct RaScreen
 									 * changes the row */
 	bool		baseline;		/* true for a stored row, scored only for comparison with its
 								 * update */
+	const List *altered;		/* ids of the rules that may refuse a stored row, or NIL for all;
+								 * see score/altered.c */
 	bool		dry_run;		/* true in payable(), which records no refusal */
 	const char *changed_detail; /* name of a changed column that an approval covers, or NULL; see
 								 * review/details.c */
