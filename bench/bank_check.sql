@@ -35,6 +35,7 @@ $$;
 
 CREATE TYPE bank.features AS (
     cards_count_1h bigint, cards_count_24h bigint, cards_sum_24h numeric, cards_count_30d bigint,
+    cards_amounts_30d bigint,
     cards_avg_30d numeric, cards_stddev_30d numeric, cards_tiny_1h bigint, cards_merchant_is_new bool,
     cards_declined_7d bigint, cards_customers_30d bigint, cards_last_lat float8, cards_last_lon float8,
     cards_last_seen timestamptz, cards_merchant_count_10m bigint, cards_merchant_declined_10m bigint,
@@ -58,6 +59,7 @@ AS $$
            (SELECT count(*) FROM card WHERE age < '24 hours'),
            (SELECT sum(amount) FROM card WHERE age < '24 hours'),
            (SELECT count(*) FROM card WHERE passed),
+           (SELECT count(amount) FROM card WHERE passed),
            (SELECT avg(amount) FROM card WHERE passed),
            (SELECT stddev(amount) FROM card WHERE passed),
            (SELECT count(*) FROM card WHERE age < '1 hour' AND amount <= 1),

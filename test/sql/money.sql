@@ -71,7 +71,7 @@ INSERT INTO mo_mixed (payer, payee, amount, in_eur, currency)
 VALUES (1, 2, 100, 100, 'EUR'), (1, 2, 20, 20, 'eur'), (1, 2, 9000, 55, 'JPY'), (1, 2, 3, 3, NULL), (2, 1, 40, 40, 'EUR'), (2, 1, 700, 4, 'JPY');
 SET client_min_messages = error;
 SELECT FROM watch('mo_mixed', 'at'), install_pack('mo_mixed', 'transfers', backtest => '0');
-SELECT c, f -> 'aml_out_48h', f -> 'aml_in_48h', f -> 'aml_sent_90d'
+SELECT c, f -> 'aml_out_48h', f -> 'aml_in_48h', f -> 'aml_sent_90d', f -> 'aml_sent_amounts_90d'
   FROM unnest('{EUR,JPY,USD,NULL}'::text[]) c, LATERAL (
        SELECT features FROM risk_assess('mo_mixed', jsonb_build_object('payer', 1, 'payee', 2, 'amount', 1, 'currency', c, 'at', now()))) a (f);
 SELECT count(*) FROM install_pack('mo_mixed', 'transfers', backtest => '0') WHERE added;

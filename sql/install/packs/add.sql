@@ -208,7 +208,7 @@ CREATE FUNCTION risk_alert_internal._pack_currency(s risk_alert.stream, amount t
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT format(CASE WHEN NOT a.attnotnull AND t.typcategory <> 'E' THEN 'COALESCE(upper(%I::text), '''')'
-                       WHEN t.typname IN ('text', 'varchar', 'bpchar') THEN 'upper(%I)' ELSE '%I' END, a.attname)
+                       WHEN ARRAY[t.oid, t.typbasetype]::regtype[] && '{text,varchar,bpchar}' THEN 'upper(%I)' ELSE '%I' END, a.attname)
       FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
      WHERE a.attrelid = s.relation AND quote_ident(a.attname) = risk_alert_internal._currency_sql(s, o)
        AND (a.attname = o.currency OR a.attname ~* '^(currency|ccy|asset)_?(id|code)?$')     -- not original_currency
