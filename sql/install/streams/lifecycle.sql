@@ -259,7 +259,7 @@ CREATE FUNCTION risk_alert.payable(stream text, event_keys text[])
 COMMENT ON FUNCTION risk_alert.payable(text, text[]) IS
     'tells for each key whether its row could become paid now, and otherwise the `decision`, limit and reason that '
     'would stop it. The keys are taken in order, so that the rows count each other. Nothing is changed. It needs '
-    'SELECT on the table. See doc/your-schema.md';
+    'a role such as risk_alert_scorer, and SELECT on the table. See doc/your-schema.md';
 REVOKE ALL ON FUNCTION risk_alert.payable(text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.column_values(table_name regclass, column_name text) RETURNS SETOF text

@@ -114,6 +114,8 @@ sub check
 		'1|50|review|1|50', '    views on risk_assess() score');
 	like(($node->psql($db, 'TABLE mine.rule_performance_above'))[2], qr/rule_performance has been removed/,
 		'    a view on a removed view says so');
+	is($node->safe_psql($db, q{SELECT has_table_privilege('risk_alert_scorer', oid, 'SELECT') FROM pg_class
+		WHERE relname ~ '^rule_performance_0' AND relnamespace = 'risk_alert'::regnamespace}), 't', '      to every role');
 	return if $version eq '0.1';
 	like(($node->psql($db, 'TABLE impact'))[2], qr/rule_impact\(\) has been removed/, '    as does one on a removed function');
 	is($node->safe_psql($db, q{REFRESH MATERIALIZED VIEW quality; SELECT t.rule, t.ordinality > 0 FROM tested t JOIN quality USING (rule)}),
