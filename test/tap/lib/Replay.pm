@@ -126,6 +126,7 @@ CREATE FUNCTION alike(a jsonb, b jsonb) RETURNS bool LANGUAGE sql IMMUTABLE AS $
 CREATE TABLE scenario (name text PRIMARY KEY);
 CREATE TABLE expected (stream text, id int, phase int, features jsonb, fired text, score int, decision text,
 	skip bool, PRIMARY KEY (stream, id));
+CREATE TABLE corrected (stream text, id int, was_scored bool);
 CREATE TABLE edge (stream text, id int, fired text);
 CREATE TABLE asked (stream text, id int, score int, decision text, features jsonb);
 CREATE VIEW came AS
@@ -201,6 +202,9 @@ SELECT 'alerts', coalesce(x.stream, c.stream), coalesce(x.id, c.id), x.phase, x.
 	 c.fired, c.score, c.decision, c.features
 FROM (SELECT * FROM expected WHERE $which) x FULL JOIN came c USING (stream, id)
 WHERE NOT coalesce(x.skip, false)
+-- a corrected row is scored again, also if a batch ends between its INSERT and its correction; that removes no alert
+AND NOT EXISTS (SELECT FROM corrected k WHERE (k.stream, k.id) = (x.stream, x.id)
+	AND (c.score > x.score OR (c.id IS NOT NULL AND k.was_scored)))
 AND CASE WHEN x.id IS NULL THEN NOT EXISTS (SELECT FROM expected y WHERE y.stream = c.stream AND y.id = c.id)
 	WHEN x.decision = 'approve' THEN c.id IS NOT NULL
 	ELSE (x.fired, x.score, x.decision) IS DISTINCT FROM (c.fired, c.score, c.decision) OR NOT alike(x.features, c.features) END
@@ -391,6 +395,7 @@ sub corrections
 			my $new = join ', ', $s->{row}->($session);
 			my $columns = _columns($s) =~ s/^id, at, //r;
 
+			$sql .= "INSERT INTO corrected VALUES ('$t', $id, " . ($o{unscored} ? 'false' : 'true') . ");\n";
 			if ($die < 40) { $sql .= "UPDATE $t SET ($columns) = ROW($new) $where;\n"; }
 			elsif ($die < 60) { $sql .= "UPDATE $t SET at = " . _time($s, $session) . " $where;\n"; }
 			elsif ($die < 70) { $sql .= "UPDATE $t SET at = at " . _pick('+', '-') . " interval '1 microsecond' $where;\n"; }
