@@ -175,8 +175,8 @@ EXCEPTION WHEN dependent_objects_still_exist THEN
                    risk_alert_upgrade.removal(old.relname, 'pg_class', view));
     EXECUTE format('CREATE OR REPLACE VIEW %s AS SELECT * FROM risk_alert.%I()', view, stub);
     EXECUTE format('ALTER VIEW %s RENAME TO %I', view, stub);
-    EXECUTE format('ALTER EXTENSION risk_alert DROP VIEW %s', view);
     EXECUTE format('GRANT SELECT ON %s TO PUBLIC', view);     -- so that everybody gets that error
+    EXECUTE format('ALTER EXTENSION risk_alert DROP VIEW %s', view);
     EXECUTE format('ALTER EXTENSION risk_alert DROP FUNCTION risk_alert.%I()', stub);
     EXECUTE format('ALTER FUNCTION risk_alert.%I() DEPENDS ON EXTENSION risk_alert', stub);
 END
