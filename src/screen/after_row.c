@@ -123,7 +123,8 @@ static RaRowChange classify_stored(int32 stream_id, Relation rel, TupleTableSlot
 static void check_time(const Change *change, TupleTableSlot *old, const RaRowChange *classified,
 					   const RaDecided *decided);
 static const char *check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransition *transition);
-static void check_altered(const Change *change, TupleTableSlot *old, const RaTransition *transition);
+static void check_altered(const Change *change, TupleTableSlot *old,
+						  const RaTransition *transition);
 static bool may_exceed_shared(const Change *change, const RaTransition *transition);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
@@ -348,7 +349,8 @@ check_altered(const Change *change, TupleTableSlot *old, const RaTransition *tra
 								transition);
 	if (rule_ids != NIL &&
 		!ra_is_marked(change->rel, ra_screen_trigger(change->rel), change->slots[stored], RA_DENY))
-		ra_screen_judge_altered(change->stream_id, change->rel, old, change->slots[stored], rule_ids);
+		ra_screen_judge_altered(change->stream_id, change->rel, old, change->slots[stored],
+								rule_ids);
 }
 
 /*
