@@ -51,7 +51,9 @@ RULES = """
 SELECT watch('logins', 'at', name => '{logins}');
 SELECT create_reference('{logins}', 'ref', 'shops', 'ref.shop = event.shop');
 SELECT create_feature('{logins}', 'fails', 'card', 'sum(failed)', '1 day');
-SELECT create_rule('{logins}', 'wrong_sum', 'fails <> total');
+-- A rule on sums alone is also tried at the times of later rows, where "total" is out of date
+SELECT create_feature('{logins}', 'fewest', 'card', 'min(failed)', '1 day');
+SELECT create_rule('{logins}', 'wrong_sum', 'fails <> total OR fewest < 0');
 SELECT create_rule('{logins}', 'blocked', $$ref.blocked OR land = 'XX'$$);
 SELECT create_rule('{logins}', 'waits', 'slow', wait => '2 s');
 
