@@ -74,7 +74,7 @@ sub among
 	return "$where AND " . over('transfer', @window, where => $where);
 }
 
-# Amounts are added up and compared within the event's currency, while payments are counted in all
+# Amounts are added up and compared within the event's currency, and so is the history that a comparison needs
 my @same = (where => 'x.currency IS NOT DISTINCT FROM e.currency');
 my $in = "FILTER (WHERE $same[1])";
 my $received = over('done', 'payee=payer', '48h', "sum(amount) $in");
@@ -92,8 +92,8 @@ my %transfers = (
 	similar_sent => 'amount >= 1000 AND ' . over('done', 'payer', '7d', "$alike = 3", @before, @same, last => 3),
 	similar_received => over('transfer', 'payee', '24h', "$alike >= 4", @before, @same, last => 20),
 	above_maximum => 'amount >= 1000 AND '
-	  . over('done', 'payer', '90d', "count(*) >= 5 AND e.amount >= 1.5 * max(amount) $in", @before),
-	unusual_receipt => 'amount >= 1000 AND ' . over('done', 'payee', '90d', "count(*) >= 10
+	  . over('done', 'payer', '90d', "count(*) $in >= 5 AND e.amount >= 1.5 * max(amount) $in", @before),
+	unusual_receipt => 'amount >= 1000 AND ' . over('done', 'payee', '90d', "count(*) $in >= 10
 		AND e.amount >= 1.5 * avg(amount) $in AND e.amount - avg(amount) $in > 3 * stddev(amount) $in", @before),
 	unfamiliar_payee => 'amount >= 5000 AND payee IS NOT NULL AND '
 	  . over('done', 'payer', '90d', 'count(*) >= 5 AND count(*) FILTER (WHERE payee = e.payee) = 0', @before),
