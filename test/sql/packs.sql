@@ -1,6 +1,6 @@
 --
 -- install_pack(): mapping columns, leaving rules out, installing twice, and the alerts per day.
--- test/tap/features/161_pack_rules.pl tests the rules themselves.
+-- test/tap/packs/161_pack_rules.pl tests the rules themselves.
 --
 \set SHOW_CONTEXT never
 SET timezone = 'UTC';

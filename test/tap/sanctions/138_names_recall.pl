@@ -37,7 +37,7 @@ load('name_pairs', 'id text, kind text, a text, b text, is_match bool, theirs fl
 load('sdn_names', 'entry int, kind text, name_type text, name text', 'HEADER');
 load('unlisted_names', 'source text, name text', 'HEADER');
 load('addresses', 'entry int, number int, street text, town text, country text, remarks text', "NULL '-0- '", $addresses);
-query("\\set half 1\n" . PostgreSQL::Test::Utils::slurp_file('test/tap/features/name_changes.sql') . q{
+query("\\set half 1\n" . PostgreSQL::Test::Utils::slurp_file('test/tap/sanctions/name_changes.sql') . q{
 CREATE TABLE scores AS
 SELECT *, name_score(changed, listed, 1) AS one,
        CASE WHEN change ~ 'free text' THEN name_score_in_text(changed, listed) ELSE name_score(changed, listed, 2) END AS two,
