@@ -79,6 +79,7 @@ is(fields(gate('spend', 'forced', payment => payment('cat', 2000), forced => JSO
 is(gate(@$_[ 1 .. $#$_ ])->{status}, 422, "$_->[0] is refused") foreach (
 	[ 'no key', 'spend', undef ], [ 'no payment', 'reserve', 'k' ], [ 'a payment that is no object', 'reserve', 'k', payment => [1] ],
 	[ 'an unknown field', 'spend', 'k', amount => 5 ], [ 'an unknown column', 'spend', 'k', payment => { colour => 'red' } ],
+	[ 'a negative amount', 'spend', 'k', payment => payment('neg', -5) ],
 	[ 'a decision of the caller', 'spend', 'k', payment => { decision => 'approve' } ], [ 'a string as flag', 'spend', 'k', forced => 'no' ]);
 is($shop->request('POST', "/v1/gates/$_/cancel", { key => 'k' })->{status}, 404, "there is no gate $_") foreach qw(none plain);
 
