@@ -6,7 +6,8 @@
  * covers the *details* of a payment: the columns in RaLifecycle.details that had a value.  A column
  * that is filled in later, such as the provider's reference, does not matter.  Details are read
  * from the row itself, since rules need not read them.  A stored row is judged again if one
- * changes.
+ * changes.  In any stream, the values that limits group by in referenced tables are details too,
+ * such as the currency of an account (RaLifecycle.joined).
  *
  * A review stores the digest of the payment's terms, followed by one item for each detail.  An item
  * has four bytes of a hash of the column's name, and eight bytes of a hash of its value, or zeros
@@ -23,7 +24,9 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "features/define/computed.h"
 #include "features/eval/identity.h"
+#include "rules/api/assess.h"
 #include "screen/review/details.h"
 #include "screen/row/mark.h"
 
@@ -43,7 +46,9 @@ typedef struct ListTest
 static bool has_changed(const RaScreen *screen, const RaDetail *detail, int attno);
 static int	detail_attno(const RaScreen *screen, const RaDetail *detail);
 static bool is_blank(const RaDetail *detail, TupleTableSlot *row, int attno);
-static const char *value_digest(TupleTableSlot *row, int attno, const StringInfoData *terms);
+static const char *column_text(TupleTableSlot *row, int attno);
+static const char *value_digest(const char *value, const StringInfoData *terms);
+static const char *joined_name(const RaRuleSet *rs, int attno);
 static bool has_item(const bytea *terms, const char *item);
 static List *true_list_tests(const RaScreen *screen, RaRule *rule);
 static void run_list_test(void *arg);
@@ -99,7 +104,16 @@ ra_append_details(const RaScreen *screen, Datum earlier, StringInfo terms)
 			continue;
 		appendBinaryStringInfo(terms, name_digest(detail->name), NAME_SIZE);
 		appendBinaryStringInfo(terms, is_blank(detail, screen->slot, attno) ? zeros :
-							   value_digest(screen->slot, attno, terms), VALUE_SIZE);
+							   value_digest(column_text(screen->slot, attno), terms), VALUE_SIZE);
+	}
+	foreach(lc, rs->lifecycle.joined)
+	{
+		int			level = ra_ruleset_settings(rs);
+		const char *value = ra_party_text(rs, &screen->row, (AttrNumber) lfirst_int(lc));
+
+		ra_settings_leave(level);
+		appendBinaryStringInfo(terms, joined_name(rs, lfirst_int(lc)), NAME_SIZE);
+		appendBinaryStringInfo(terms, value_digest(value, terms), VALUE_SIZE);
 	}
 	for (RaRule *rule = rs->rules; kept == NULL && rule < rs->rules + rs->nrules; rule++)
 	{
@@ -114,19 +128,33 @@ ra_append_details(const RaScreen *screen, Datum earlier, StringInfo terms)
 	terms->len = Min(terms->len, RA_TERMS_SIZE + RA_MOST_DETAILS * RA_DETAIL_SIZE);
 }
 
+/* Return the text of a column that has been read and is not NULL */
+static const char *
+column_text(TupleTableSlot *row, int attno)
+{
+	return ra_term_text(row->tts_values[attno - 1],
+						getBaseType(SPI_gettypeid(row->tts_tupleDescriptor, attno)));
+}
+
 /*
  * Hash a value together with the terms, so that equal values of different payments hash differently
  */
 static const char *
-value_digest(TupleTableSlot *row, int attno, const StringInfoData *terms)
+value_digest(const char *value, const StringInfoData *terms)
 {
-	Oid			type = getBaseType(SPI_gettypeid(row->tts_tupleDescriptor, attno));
 	StringInfoData text;
 
 	initStringInfo(&text);
 	appendBinaryStringInfo(&text, terms->data, RA_TERMS_SIZE);
-	appendStringInfoString(&text, ra_term_text(row->tts_values[attno - 1], type));
+	appendStringInfoString(&text, value);
 	return digest_of(&text);
+}
+
+/* Return the digest of the name of a party in a referenced table */
+static const char *
+joined_name(const RaRuleSet *rs, int attno)
+{
+	return name_digest(ra_computed(&rs->fs, (AttrNumber) attno)->label);
 }
 
 bool
@@ -140,11 +168,19 @@ ra_has_reviewed_details(const RaScreen *screen, Datum reviewed, Datum attempt, c
 	{
 		const char *item = VARDATA_ANY(wanted) + w;
 
+		if (has_item(given, item))
+			continue;
+
 		/*
 		 * an item may differ if its column is no longer a detail, as when parties were declared
 		 * since
 		 */
-		foreach(lc, has_item(given, item) ? NIL : screen->rs->lifecycle.details)
+		foreach(lc, screen->rs->lifecycle.joined)
+		{
+			if (memcmp(item, joined_name(screen->rs, lfirst_int(lc)), NAME_SIZE) == 0)
+				return false;
+		}
+		foreach(lc, screen->rs->lifecycle.details)
 		{
 			const RaDetail *detail = lfirst(lc);
 
@@ -188,10 +224,9 @@ static bool
 is_blank(const RaDetail *detail, TupleTableSlot *row, int attno)
 {
 	bool		isnull;
-	Datum		value = slot_getattr(row, attno, &isnull);
-	Oid			type = getBaseType(SPI_gettypeid(row->tts_tupleDescriptor, attno));
 
-	return isnull || (detail->blank != NULL && strcmp(ra_term_text(value, type), detail->blank) == 0);
+	(void) slot_getattr(row, attno, &isnull);
+	return isnull || (detail->blank != NULL && strcmp(column_text(row, attno), detail->blank) == 0);
 }
 
 static bool

@@ -28,8 +28,8 @@ extern void ra_append_details(const RaScreen *screen, Datum earlier, StringInfo 
 
 /*
  * Does an attempt have the details that were reviewed?  "reviewed" and "attempt" are bytea values
- * from ra_append_details() that begin with the same digest.  If the result is false, *differing is
- * set to the name of a column that differs.
+ * from ra_append_details() that begin with the same digest.  If a column of the row differs,
+ * *differing is set to its name.
  */
 extern bool ra_has_reviewed_details(const RaScreen *screen, Datum reviewed, Datum attempt, const char **differing);
 

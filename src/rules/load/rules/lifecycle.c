@@ -17,6 +17,7 @@
 #include "features/define/calendar.h"
 #include "features/define/computed.h"
 #include "features/define/currency.h"
+#include "features/reference/reference.h"
 #include "rules/load/loader.h"
 #include "rules/load/rules/limits.h"
 #include "rules/score/score.h"
@@ -29,6 +30,7 @@ static bool has_empty_default(Relation rel, Form_pg_attribute att);
 static List *listed_columns(const RaRuleSet *rs, const List *conditions);
 static List *default_parties(const RaRuleSet *rs);
 static List *checked_columns(const RaRuleSet *rs);
+static List *joined_entities(const RaRuleSet *rs);
 static List *default_amounts(const RaRuleSet *rs, const List *parties);
 static List *column_list(const RaRuleSet *rs, const Bitmapset *columns);
 static Bitmapset *add_columns(const RaFeatureSet *fs, Bitmapset *columns, const List *attnos);
@@ -111,6 +113,8 @@ ra_load_lifecycle(RaLoader *loader)
 	life->columns = add_columns(&rs->fs, bms_copy(life->term_columns), conditions);
 	if (loader->options.parties == NULL && rs->has_reviews)
 		life->details = detail_columns(loader);
+	if (rs->has_reviews)
+		life->joined = list_difference_int(joined_entities(rs), life->parties);
 	life->term_columns = add_columns(&rs->fs, life->term_columns, life->listed);
 	life->columns = add_columns(&rs->fs, life->columns, life->listed);
 	link_rules(rs, add_columns(&rs->fs, NULL, conditions));
@@ -118,7 +122,7 @@ ra_load_lifecycle(RaLoader *loader)
 
 	life->joins_terms = life->joins_amount = rs->amount >= RA_FIRST_COMPUTED &&
 		ra_sole_references(ra_computed(&rs->fs, rs->amount)->parsed) != 0;
-	foreach(lc, parties)
+	foreach(lc, list_concat(parties, life->joined))
 		life->joins_terms |= lfirst_int(lc) >= RA_FIRST_COMPUTED;
 
 	for (int k = 0; k < rs->fs.key.n; k++)
@@ -255,6 +259,27 @@ checked_columns(const RaRuleSet *rs)
 		}
 	}
 	return column_list(rs, columns);
+}
+
+/* Return the parts of the limits' entities that read a referenced table */
+static List *
+joined_entities(const RaRuleSet *rs)
+{
+	List	   *attnos = NIL;
+
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (!rule->is_limit || !ra_rule_is_screened(rule) || rule->entity == NULL)
+			continue;
+		for (int i = 0; i < rule->entity->n; i++)
+		{
+			const RaComputed *part = ra_computed(&rs->fs, rule->entity->attnos[i]);
+
+			if (part != NULL && ra_reference_params(part->parsed, NIL) != NIL)
+				attnos = list_append_unique_int(attnos, rule->entity->attnos[i]);
+		}
+	}
+	return attnos;
 }
 
 /* Return the columns as a list, without the event time */
