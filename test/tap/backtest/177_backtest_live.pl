@@ -4,9 +4,6 @@
 #
 # By default the test uses one card in 50.  RISK_ALERT_BACKTEST_CARDS=1 uses every card, which makes
 # 1.75 million payments and takes 10 GB of disk and half an hour.
-#
-# As a rule they are those of one card in 50.  RISK_ALERT_BACKTEST_CARDS=1 takes every card, which
-# makes 1.75 million payments, and takes 10 GB of disk and half an hour.
 
 use strict;
 use warnings FATAL => 'all';
@@ -75,7 +72,7 @@ SELECT risk_alert.unwatch('payments');
 DROP TABLE payments, past;
 DELETE FROM risk_alert.alert;
 VACUUM risk_alert.alert;});
-stream(q{SELECT risk_alert.add_screen('payments')});
+stream(q{SELECT risk_alert.add_screen('payments', on_deny => 'mark')});
 is($node->safe_psql('postgres', 'SELECT screened, failed FROM risk_alert.stat_screen'), "$events|0",
 	'each is screened');
 is($node->safe_psql('postgres', q{

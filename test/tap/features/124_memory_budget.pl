@@ -3,9 +3,6 @@
 #
 # RISK_ALERT_ENTITIES=1000000 runs at a bank's scale with the default budget, and reports the
 # worker's resource use.
-#
-# RISK_ALERT_ENTITIES=1000000 makes it as large as a bank's, with the default budget; it then tells
-# what the worker took.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,8 +3,6 @@
 # is not read again for each batch.
 #
 # RISK_ALERT_LARGE=5000000 sets the merchant's number of events.
-#
-# RISK_ALERT_LARGE=5000000 gives the merchant so many events.
 
 use strict;
 use warnings FATAL => 'all';
@@ -118,7 +116,7 @@ my $before = rows_read();
 $node->safe_psql('postgres', "INSERT INTO pay SELECT * FROM payment(-2, $now + 5); CALL drain()");
 pay(100, $now + 10);
 compare('after a restart');
-$node->safe_psql('postgres', read_all_features('pay') . q{SELECT risk_alert.add_screen('pay')});
+$node->safe_psql('postgres', read_all_features('pay') . q{SELECT risk_alert.add_screen('pay', on_deny => 'mark')});
 pay(100, $now + 200);
 compare('screened');
 cmp_ok((rows_read() - $before) / $events, '<', 10, 'for 200 batches the window is read a few times at most');
