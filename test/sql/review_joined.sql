@@ -27,7 +27,7 @@ CREATE TABLE wires (id serial PRIMARY KEY, payee int, journal int, amount numeri
 CREATE INDEX ON journals (currency);
 CREATE INDEX ON wires (journal, at);
 CREATE INDEX ON wires (payee, at);
-INSERT INTO journals SELECT i, 'USD', 'bank' FROM generate_series(1, 8) i;
+INSERT INTO journals SELECT i, 'USD', 'bank' FROM generate_series(1, 20) i;
 \o /dev/null
 SELECT risk_alert.watch('wires', 'at', entity => 'payee', amount => 'amount');
 SELECT risk_alert.set_lifecycle('wires', draft => $$status = 'draft'$$, paid => $$status = 'paid'$$, void => $$status = 'failed'$$);
@@ -60,6 +60,30 @@ SELECT wire(4, 'paid'), move(5, 'paid'), move(6, 'paid');
 SELECT move(3, 'failed'), move(6, 'failed');
 UPDATE journals SET currency = 'GBP' WHERE id = 6;
 SELECT move(3, 'paid'), move(6, 'paid');
+
+-- The same holds if the approved attempt is stored as open, and paid later
+SELECT wire(10, 'paid'), wire(11, 'paid'), wire(12, 'draft');
+SELECT move(12, 'paid'), approve();
+SELECT wire(10, 'open'), wire(11, 'open'), move(12, 'open');
+UPDATE journals SET currency = 'EUR' WHERE id IN (11, 12);
+SELECT move(10, 'paid'), move(11, 'paid'), move(12, 'paid');
+SELECT approve();
+SELECT move(11, 'paid'), move(12, 'paid');
+
+-- An UPDATE of a waiting row keeps the currency that the analyst sees
+SELECT wire(13, 'open'), wire(14, 'open');
+UPDATE journals SET currency = 'EUR' WHERE id = 14;
+UPDATE wires SET amount = 800 WHERE journal IN (13, 14);
+SELECT approve();
+SELECT move(13, 'paid'), move(14, 'paid');
+SELECT approve();
+
+-- An approval outlasts the creation and the removal of a further limit
+SELECT wire(15, 'open'), approve();
+SELECT FROM risk_alert.create_limit('wires', 'by_bank', 'j.name, j.currency', 'amount', '1 day', 100000);
+SELECT move(15, 'paid'), wire(16, 'open'), approve();
+SELECT FROM risk_alert.drop_limit('wires', 'by_bank');
+SELECT move(16, 'paid');
 
 SELECT FROM risk_alert.drain();
 SELECT FROM risk_alert.unwatch('wires', force => true);

@@ -198,10 +198,10 @@ typedef struct RaLifecycle
 	List	   *parties;		/* the stream's parties, or else the entities of active rules */
 	List	   *listed;			/* undeclared parties that rules look up in lists; a review has
 								 * them as details, so that its digest outlasts these rules */
-	List	   *joined;			/* undeclared parties that limits read from referenced tables;
-								 * a review has them as details too */
+	List	   *joined;			/* the parties, and parts of limits' entities, that read a
+								 * referenced table; a review has them as details */
 	bool		joins_amount;	/* the amount is in a referenced table */
-	bool		joins_terms;	/* so is that, or a party */
+	bool		joins_terms;	/* so is that, or a declared party */
 	uint64		generated_keys; /* a bit for each key column that a retry need not keep */
 	Bitmapset  *term_columns;	/* that the amounts and parties read */
 	Bitmapset  *columns;		/* these, and those that the conditions read */

@@ -267,8 +267,6 @@ ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind)
 	initStringInfo(&buf);
 	foreach(lc, has_amount ? list_concat_copy(life->parties, life->amounts) : life->parties)
 		append_value(&buf, &rs->fs, row, lfirst_int(lc));
-	foreach(lc, kind == RA_TERMS_OF_PARTIES ? life->joined : NIL)
-		append_value(&buf, &rs->fs, row, lfirst_int(lc));
 
 	for (int k = 0; k < rs->fs.key.n; k++)
 	{
@@ -276,16 +274,6 @@ ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind)
 			append_value(&buf, &rs->fs, row, rs->fs.key.attnos[k]);
 	}
 	return DirectFunctionCall1(sha256_bytea, PointerGetDatum(cstring_to_text_with_len(buf.data, buf.len)));
-}
-
-char *
-ra_party_text(const RaRuleSet *rs, const RaRow *row, AttrNumber attno)
-{
-	StringInfoData buf;
-
-	initStringInfo(&buf);
-	append_value(&buf, &rs->fs, row, attno);
-	return buf.data;
 }
 
 char *

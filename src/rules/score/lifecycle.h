@@ -46,7 +46,7 @@ typedef struct RaTransition
 /* What ra_terms_digest() covers besides the parties */
 typedef enum RaTermsKind
 {
-	RA_TERMS_OF_PARTIES,		/* the amount and limits' entities, if in referenced tables */
+	RA_TERMS_OF_PARTIES,		/* the amount, if it is in a referenced table */
 	RA_TERMS_OF_ATTEMPT,		/* the amount, and the key columns that a retry keeps */
 	RA_TERMS_OF_ROW				/* the amount and the key */
 } RaTermsKind;
@@ -100,9 +100,6 @@ extern bool ra_has_left_window(const RaRule *limit, const RaRow *row, int64 time
 
 /* Return a digest of the row's terms as a bytea.  Digests are stored, so their form must not change. */
 extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind);
-
-/* Return a party's value as a text, which differs from that of NULL */
-extern char *ra_party_text(const RaRuleSet *rs, const RaRow *row, AttrNumber attno);
 
 /* Is this one of the common types whose output depends on no setting? */
 extern bool ra_is_plain_type(Oid type);

@@ -128,8 +128,9 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 	 * Terms that come from a referenced table can change without an UPDATE of this row.  Only a
 	 * review records their earlier values.
 	 */
-	if (transition->action == RA_PAY && !transition->new_terms && screen->rs->lifecycle.joins_terms)
-		transition->new_terms = ra_review_has_other_parties(screen->rs, &rows[1], old) ||
+	if (transition->action == RA_PAY && !transition->new_terms &&
+		(screen->rs->lifecycle.joins_terms || screen->rs->lifecycle.joined != NIL))
+		transition->new_terms = ra_review_has_other_parties(screen, &rows[1]) ||
 			(screen->rs->lifecycle.joins_amount &&
 			 !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_APPROVE));
 	return transition;

@@ -6,8 +6,11 @@
  * covers the *details* of a payment: the columns in RaLifecycle.details that had a value.  A column
  * that is filled in later, such as the provider's reference, does not matter.  Details are read
  * from the row itself, since rules need not read them.  A stored row is judged again if one
- * changes.  In any stream, the values that limits group by in referenced tables are details too,
- * such as the currency of an account (RaLifecycle.joined).
+ * changes.
+ *
+ * In any stream, the parties that are in referenced tables are details too (RaLifecycle.joined),
+ * such as the currency of an account.  They can change without an UPDATE of the row, so a payout
+ * compares them with its approval.
  *
  * A review stores the digest of the payment's terms, followed by one item for each detail.  An item
  * has four bytes of a hash of the column's name, and eight bytes of a hash of its value, or zeros
@@ -19,6 +22,7 @@
 
 #include "executor/executor.h"
 #include "executor/spi.h"
+#include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
@@ -26,9 +30,12 @@
 
 #include "features/define/computed.h"
 #include "features/eval/identity.h"
+#include "features/eval/trial.h"
 #include "rules/api/assess.h"
 #include "screen/review/details.h"
+#include "screen/row/errcodes.h"
 #include "screen/row/mark.h"
+#include "screen/score/decide.h"
 
 #define NAME_SIZE 4
 #define VALUE_SIZE (RA_DETAIL_SIZE - NAME_SIZE)
@@ -43,13 +50,30 @@ typedef struct ListTest
 	bool		is_true;
 } ListTest;
 
+/* The argument of read_joined() */
+typedef struct Joined
+{
+	RaRuleSet  *rs;
+	const RaRow *row;
+	RaComputed *party;
+	const char *text;			/* the result; see joined_text() */
+} Joined;
+
+/* Set by note_failure() */
+static bool is_unreadable;
+
 static bool has_changed(const RaScreen *screen, const RaDetail *detail, int attno);
+static void append_joined(const RaScreen *screen, const bytea *kept, StringInfo terms);
+static bool joined_differs(const RaComputed *party, const char *text, const bytea *terms);
+static const char *joined_text(const RaScreen *screen, const RaRow *row, RaComputed *party);
+static void read_joined(void *arg);
+static void note_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure);
 static int	detail_attno(const RaScreen *screen, const RaDetail *detail);
 static bool is_blank(const RaDetail *detail, TupleTableSlot *row, int attno);
 static const char *column_text(TupleTableSlot *row, int attno);
-static const char *value_digest(const char *value, const StringInfoData *terms);
-static const char *joined_name(const RaRuleSet *rs, int attno);
+static const char *value_digest(const char *value, const char *terms);
 static bool has_item(const bytea *terms, const char *item);
+static const char *find_item(const bytea *terms, const char *start, Size len);
 static List *true_list_tests(const RaScreen *screen, RaRule *rule);
 static void run_list_test(void *arg);
 static const char *name_digest(const char *name);
@@ -95,6 +119,7 @@ ra_append_details(const RaScreen *screen, Datum earlier, StringInfo terms)
 	const bytea *kept = earlier != (Datum) 0 ? DatumGetByteaPP(earlier) : NULL;
 	ListCell   *lc;
 
+	append_joined(screen, kept, terms);
 	foreach(lc, rs->lifecycle.details)
 	{
 		const RaDetail *detail = lfirst(lc);
@@ -104,16 +129,8 @@ ra_append_details(const RaScreen *screen, Datum earlier, StringInfo terms)
 			continue;
 		appendBinaryStringInfo(terms, name_digest(detail->name), NAME_SIZE);
 		appendBinaryStringInfo(terms, is_blank(detail, screen->slot, attno) ? zeros :
-							   value_digest(column_text(screen->slot, attno), terms), VALUE_SIZE);
-	}
-	foreach(lc, rs->lifecycle.joined)
-	{
-		int			level = ra_ruleset_settings(rs);
-		const char *value = ra_party_text(rs, &screen->row, (AttrNumber) lfirst_int(lc));
-
-		ra_settings_leave(level);
-		appendBinaryStringInfo(terms, joined_name(rs, lfirst_int(lc)), NAME_SIZE);
-		appendBinaryStringInfo(terms, value_digest(value, terms), VALUE_SIZE);
+							   value_digest(column_text(screen->slot, attno), terms->data),
+							   VALUE_SIZE);
 	}
 	for (RaRule *rule = rs->rules; kept == NULL && rule < rs->rules + rs->nrules; rule++)
 	{
@@ -128,6 +145,105 @@ ra_append_details(const RaScreen *screen, Datum earlier, StringInfo terms)
 	terms->len = Min(terms->len, RA_TERMS_SIZE + RA_MOST_DETAILS * RA_DETAIL_SIZE);
 }
 
+/*
+ * Append an item for each party in a referenced table.  It matches no value if the party cannot be
+ * read, or differs from the one in "kept", which the analyst sees.
+ */
+static void
+append_joined(const RaScreen *screen, const bytea *kept, StringInfo terms)
+{
+	ListCell   *lc;
+
+	foreach(lc, screen->rs->lifecycle.joined)
+	{
+		RaComputed *party = ra_computed(&screen->rs->fs, (AttrNumber) lfirst_int(lc));
+		const char *text = joined_text(screen, &screen->row, party);
+		bool		is_known = text != NULL && (kept == NULL || !joined_differs(party, text, kept));
+
+		appendBinaryStringInfo(terms, name_digest(party->label), NAME_SIZE);
+		appendBinaryStringInfo(terms, is_known ? value_digest(text, terms->data) : zeros,
+							   VALUE_SIZE);
+	}
+}
+
+bool
+ra_joined_party_differs(const RaScreen *screen, const RaRow *row, Datum reviewed)
+{
+	ListCell   *lc;
+
+	foreach(lc, screen->rs->lifecycle.joined)
+	{
+		RaComputed *party = ra_computed(&screen->rs->fs, (AttrNumber) lfirst_int(lc));
+		const char *text = joined_text(screen, row, party);
+
+		if (text == NULL)
+			ereport(ERROR,
+					(errcode(RA_ERRCODE_REFUSED),
+					 errmsg("a row of table \"%s\" is refused", get_rel_name(screen->rs->fs.relid)),
+					 errdetail("Its party %s could not be read, and so not be compared with its "
+							   "review.", party->label),
+					 errhint("Repeat the statement once the referenced table can be read.")));
+		if (joined_differs(party, text, DatumGetByteaPP(reviewed)))
+			return true;
+	}
+	return false;
+}
+
+/* Do the terms have an item for this party, with another value? */
+static bool
+joined_differs(const RaComputed *party, const char *text, const bytea *terms)
+{
+	const char *item = find_item(terms, name_digest(party->label), NAME_SIZE);
+
+	return item != NULL &&
+		memcmp(item + NAME_SIZE, value_digest(text, VARDATA_ANY(terms)), VALUE_SIZE) != 0;
+}
+
+/*
+ * Return a text that identifies the value of a party, also if that is NULL.  Returns NULL if the
+ * referenced table cannot be read, for example because it is locked.
+ */
+static const char *
+joined_text(const RaScreen *screen, const RaRow *row, RaComputed *party)
+{
+	Joined		joined = {screen->rs, row, party};
+	typeof(ra_failure_hook) hook = ra_failure_hook;
+
+	is_unreadable = false;
+	ra_failure_hook = note_failure;
+	PG_TRY();
+	{
+		ra_screen_describe(screen, read_joined, &joined);
+	}
+	PG_FINALLY();
+	{
+		ra_failure_hook = hook;
+	}
+	PG_END_TRY();
+	return is_unreadable ? NULL : joined.text;
+}
+
+/* A step of ra_screen_describe(): set Joined.text */
+static void
+read_joined(void *arg)
+{
+	Joined	   *joined = arg;
+	int			level = ra_ruleset_settings(joined->rs);
+	bool		isnull;
+	Datum		value = ra_computed_value(&joined->rs->fs, joined->party, joined->row, &isnull);
+
+	joined->text = isnull ? "" :
+		psprintf("=%s", ra_term_text(value, getBaseType(exprType(joined->party->parsed))));
+	ra_settings_leave(level);
+}
+
+/* The ra_failure_hook of joined_text().  A party that fails because of the row's values is NULL. */
+static void
+note_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
+{
+	is_unreadable |= !ra_is_caused_by_values(failure->sqlerrcode);
+}
+
 /* Return the text of a column that has been read and is not NULL */
 static const char *
 column_text(TupleTableSlot *row, int attno)
@@ -137,24 +253,18 @@ column_text(TupleTableSlot *row, int attno)
 }
 
 /*
- * Hash a value together with the terms, so that equal values of different payments hash differently
+ * Hash a value together with the digest that begins "terms", so that equal values of different
+ * payments hash differently
  */
 static const char *
-value_digest(const char *value, const StringInfoData *terms)
+value_digest(const char *value, const char *terms)
 {
 	StringInfoData text;
 
 	initStringInfo(&text);
-	appendBinaryStringInfo(&text, terms->data, RA_TERMS_SIZE);
+	appendBinaryStringInfo(&text, terms, RA_TERMS_SIZE);
 	appendStringInfoString(&text, value);
 	return digest_of(&text);
-}
-
-/* Return the digest of the name of a party in a referenced table */
-static const char *
-joined_name(const RaRuleSet *rs, int attno)
-{
-	return name_digest(ra_computed(&rs->fs, (AttrNumber) attno)->label);
 }
 
 bool
@@ -164,23 +274,17 @@ ra_has_reviewed_details(const RaScreen *screen, Datum reviewed, Datum attempt, c
 	const bytea *given = DatumGetByteaPP(attempt);
 	ListCell   *lc;
 
+	if (ra_joined_party_differs(screen, &screen->row, reviewed))
+		return false;
 	for (Size w = RA_TERMS_SIZE; w < VARSIZE_ANY_EXHDR(wanted); w += RA_DETAIL_SIZE)
 	{
 		const char *item = VARDATA_ANY(wanted) + w;
-
-		if (has_item(given, item))
-			continue;
 
 		/*
 		 * an item may differ if its column is no longer a detail, as when parties were declared
 		 * since
 		 */
-		foreach(lc, screen->rs->lifecycle.joined)
-		{
-			if (memcmp(item, joined_name(screen->rs, lfirst_int(lc)), NAME_SIZE) == 0)
-				return false;
-		}
-		foreach(lc, screen->rs->lifecycle.details)
+		foreach(lc, has_item(given, item) ? NIL : screen->rs->lifecycle.details)
 		{
 			const RaDetail *detail = lfirst(lc);
 
@@ -232,12 +336,19 @@ is_blank(const RaDetail *detail, TupleTableSlot *row, int attno)
 static bool
 has_item(const bytea *terms, const char *item)
 {
+	return find_item(terms, item, RA_DETAIL_SIZE) != NULL;
+}
+
+/* Return the first item that begins with these bytes, or NULL */
+static const char *
+find_item(const bytea *terms, const char *start, Size len)
+{
 	for (Size at = RA_TERMS_SIZE; at < VARSIZE_ANY_EXHDR(terms); at += RA_DETAIL_SIZE)
 	{
-		if (memcmp(VARDATA_ANY(terms) + at, item, RA_DETAIL_SIZE) == 0)
-			return true;
+		if (memcmp(VARDATA_ANY(terms) + at, start, len) == 0)
+			return VARDATA_ANY(terms) + at;
 	}
-	return false;
+	return NULL;
 }
 
 /*

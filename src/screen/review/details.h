@@ -34,6 +34,12 @@ extern void ra_append_details(const RaScreen *screen, Datum earlier, StringInfo 
 extern bool ra_has_reviewed_details(const RaScreen *screen, Datum reviewed, Datum attempt, const char **differing);
 
 /*
+ * Has a party of "row" in a referenced table changed since the review with these terms?  Refuses
+ * the row if that table cannot be read.
+ */
+extern bool ra_joined_party_differs(const RaScreen *screen, const RaRow *row, Datum reviewed);
+
+/*
  * Does a fired rule have a true list test that the review's terms do not record?  "reviewed" is 0
  * if there are no such terms.
  */

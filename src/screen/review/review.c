@@ -28,6 +28,7 @@
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
+#include "screen/review/details.h"
 #include "screen/review/fed_rows.h"
 #include "screen/review/identity.h"
 #include "screen/review/review.h"
@@ -351,17 +352,27 @@ note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot
 }
 
 bool
-ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values, TupleTableSlot *row)
+ra_review_has_other_parties(const RaScreen *screen, const RaRow *values)
 {
 	static SPIPlanPtr plan = NULL;
-	int32		stream_id = rs->fs.stream_id;
+	int32		stream_id = screen->stream_id;
+	const RaReview *own;
+	const RaReview *approval;
+	char	   *key;
 
-	return may_have_review(stream_id) &&
+	if (!may_have_review(stream_id))
+		return false;
+	key = ra_stored_key(ra_read_stream(stream_id, NULL), screen->replaced);
+	own = ra_review_of_key(stream_id, key);
+	approval = own != NULL && own->state == RA_APPROVED ? own : ra_review_used_by(stream_id, key);
+	if (approval != NULL && approval->terms != (Datum) 0 && !screen->change.transition.forced &&
+		ra_joined_party_differs(screen, values, approval->terms))
+		return true;
+	return own != NULL && screen->rs->lifecycle.joins_terms &&
 		ra_screen_call(&plan, "SELECT risk_alert_internal._has_other_parties($1, $2, $3)", 3,
 					   (Oid[]) {INT4OID, TEXTOID, BYTEAOID},
-					   (Datum[]) {Int32GetDatum(stream_id),
-								  CStringGetTextDatum(ra_stored_key(ra_read_stream(stream_id, NULL), row)),
-								  parties_digest(rs, values)});
+					   (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key),
+								  parties_digest(screen->rs, values)});
 }
 
 /* Return the digest of a row's parties, under the settings of scoring */

@@ -30,8 +30,8 @@ extern void ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
 							 TupleTableSlot *row, bool raises_number, const RaRowChange *change,
 							 RaRuling *screened);
 
-/* Does a stored row have a review that was begun for other parties than those in "values"? */
-extern bool ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values, TupleTableSlot *row);
+/* Was the row that the screen updates reviewed with other parties than those in "values"? */
+extern bool ra_review_has_other_parties(const RaScreen *screen, const RaRow *values);
 
 /*
  * If an earlier payment has left a review under the key of a newly inserted row, retire that review

@@ -71,6 +71,34 @@ ra_review_of_key(int32 stream_id, const char *key)
 	return find_by_key(stream_id, key, BTEqualStrategyNumber, F_INT4EQ);
 }
 
+RaReview *
+ra_review_used_by(int32 stream_id, const char *key)
+{
+	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
+	TupleDesc	desc = RelationGetDescr(rel);
+	RaReview   *latest = NULL;
+	ScanKeyData digest;
+	SysScanDesc scan;
+	HeapTuple	tuple;
+
+	/* as in _key_digest() */
+	ScanKeyInit(&digest, (AttrNumber) SPI_fnumber(desc, "used_by"), BTEqualStrategyNumber,
+				F_BYTEAEQ, DirectFunctionCall1(sha256_bytea, CStringGetTextDatum(key)));
+	scan = systable_beginscan(rel, ra_extension_relid("review_used"), true, SnapshotSelf, 1,
+							  &digest);
+	while ((tuple = systable_getnext(scan)) != NULL)
+	{
+		RaReview   *review = read_review(tuple, desc);
+
+		if (DatumGetInt32(value_of(tuple, desc, "stream_id")) == stream_id &&
+			(latest == NULL || review->decided_at > latest->decided_at))
+			latest = review;
+	}
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return latest;
+}
+
 bool
 ra_key_has_retired(int32 stream_id, const char *key)
 {

@@ -44,6 +44,9 @@ extern bool ra_had_any_review(int32 stream_id);
 /* Return the latest review under this key, or NULL */
 extern RaReview *ra_review_of_key(int32 stream_id, const char *key);
 
+/* Return the review of a held attempt whose approval the row with this key has used, or NULL */
+extern RaReview *ra_review_used_by(int32 stream_id, const char *key);
+
 /* Is there a retired review under this key, left by an earlier payment? */
 extern bool ra_key_has_retired(int32 stream_id, const char *key);
 

@@ -30,7 +30,7 @@ static bool has_empty_default(Relation rel, Form_pg_attribute att);
 static List *listed_columns(const RaRuleSet *rs, const List *conditions);
 static List *default_parties(const RaRuleSet *rs);
 static List *checked_columns(const RaRuleSet *rs);
-static List *joined_entities(const RaRuleSet *rs);
+static List *joined_parties(const RaRuleSet *rs);
 static List *default_amounts(const RaRuleSet *rs, const List *parties);
 static List *column_list(const RaRuleSet *rs, const Bitmapset *columns);
 static Bitmapset *add_columns(const RaFeatureSet *fs, Bitmapset *columns, const List *attnos);
@@ -114,7 +114,7 @@ ra_load_lifecycle(RaLoader *loader)
 	if (loader->options.parties == NULL && rs->has_reviews)
 		life->details = detail_columns(loader);
 	if (rs->has_reviews)
-		life->joined = list_difference_int(joined_entities(rs), life->parties);
+		life->joined = joined_parties(rs);
 	life->term_columns = add_columns(&rs->fs, life->term_columns, life->listed);
 	life->columns = add_columns(&rs->fs, life->columns, life->listed);
 	link_rules(rs, add_columns(&rs->fs, NULL, conditions));
@@ -122,7 +122,7 @@ ra_load_lifecycle(RaLoader *loader)
 
 	life->joins_terms = life->joins_amount = rs->amount >= RA_FIRST_COMPUTED &&
 		ra_sole_references(ra_computed(&rs->fs, rs->amount)->parsed) != 0;
-	foreach(lc, list_concat(parties, life->joined))
+	foreach(lc, parties)
 		life->joins_terms |= lfirst_int(lc) >= RA_FIRST_COMPUTED;
 
 	for (int k = 0; k < rs->fs.key.n; k++)
@@ -261,25 +261,33 @@ checked_columns(const RaRuleSet *rs)
 	return column_list(rs, columns);
 }
 
-/* Return the parts of the limits' entities that read a referenced table */
+/*
+ * Return the parties, and the parts of the limits' entities, that read a referenced table.  Those
+ * that read the event time are left out, since a retry has another.
+ */
 static List *
-joined_entities(const RaRuleSet *rs)
+joined_parties(const RaRuleSet *rs)
 {
-	List	   *attnos = NIL;
+	List	   *parts = list_copy(rs->lifecycle.parties);
+	List	   *joined = NIL;
+	ListCell   *lc;
 
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
 		if (!rule->is_limit || !ra_rule_is_screened(rule) || rule->entity == NULL)
 			continue;
 		for (int i = 0; i < rule->entity->n; i++)
-		{
-			const RaComputed *part = ra_computed(&rs->fs, rule->entity->attnos[i]);
-
-			if (part != NULL && ra_reference_params(part->parsed, NIL) != NIL)
-				attnos = list_append_unique_int(attnos, rule->entity->attnos[i]);
-		}
+			parts = list_append_unique_int(parts, rule->entity->attnos[i]);
 	}
-	return attnos;
+	foreach(lc, parts)
+	{
+		const RaComputed *part = ra_computed(&rs->fs, (AttrNumber) lfirst_int(lc));
+
+		if (part != NULL && ra_reference_params(part->parsed, NIL) != NIL &&
+			!bms_is_member(rs->fs.time_attno, ra_expr_columns(part->parsed, NULL)))
+			joined = lappend_int(joined, lfirst_int(lc));
+	}
+	return joined;
 }
 
 /* Return the columns as a list, without the event time */
