@@ -338,19 +338,27 @@ static void
 check_altered(const Change *change, TupleTableSlot *old, const RaTransition *transition)
 {
 	int			stored = change->slots[1] != NULL;
+	const RaRow *row = &change->rows[stored];
 	RaRow		old_row;
 	List	   *rule_ids;
+	bool		compare;
 
-	if (!change->measured || !ra_may_be_altered(change->rel, old != NULL, transition))
+	if (!change->measured || !ra_may_be_altered(change->rel, old != NULL, transition) ||
+		ra_is_marked(change->rel, ra_screen_trigger(change->rel), change->slots[stored], RA_DENY))
 		return;
 	if (old != NULL)
 		ra_screen_row(change->rel, change->rs, old, true, &old_row);
-	rule_ids = ra_altered_rules(change->rs, old != NULL ? &old_row : NULL, &change->rows[stored],
-								transition);
-	if (rule_ids != NIL &&
-		!ra_is_marked(change->rel, ra_screen_trigger(change->rel), change->slots[stored], RA_DENY))
-		ra_screen_judge_altered(change->stream_id, change->rel, old, change->slots[stored],
-								rule_ids);
+	rule_ids = ra_altered_rules(change->rs, old != NULL ? &old_row : NULL, row, transition);
+	if (rule_ids == NIL)
+		return;
+
+	/* a row that the rules deny by now can still be lowered */
+	compare = old != NULL && !ra_is_judged(transition) &&
+		!ra_any_number_rises(&change->rs->fs, &old_row, row,
+							 bms_intersect(ra_changed_columns(&change->rs->fs, &old_row, row),
+										   change->rs->active_columns));
+	ra_screen_judge_altered(change->stream_id, change->rel, old, change->slots[stored], rule_ids,
+							compare);
 }
 
 /*

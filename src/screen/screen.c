@@ -217,8 +217,19 @@ remember_inputs(const Row *row)
 	const RaTransition *transition = row->kind == ROW_RETURNING ? &returns :
 		&screen->change.transition;
 	bool		is_update = screen->replaced != NULL;
+	bool		is_denied;
 
-	if (screen->readable && ra_may_be_altered(screen->rel, is_update, transition))
+	if (!screen->readable || row->kind == ROW_DUPLICATE ||
+		!ra_may_be_altered(screen->rel, is_update, transition))
+		return;
+
+	/* the values of a row that is marked as denied must not exempt another row */
+	if (row->kind == ROW_NEW || row->kind == ROW_CHANGED)
+		is_denied = screen->decision == RA_DENY && ra_screen_marks(&screen->options);
+	else
+		is_denied = ra_is_marked(screen->rel, row->call->tg_trigger,
+								 is_update ? screen->replaced : screen->slot, RA_DENY);
+	if (!is_denied)
 		ra_altered_remember(screen->rs, is_update ? &screen->old_row : NULL, &screen->row,
 							transition);
 }
@@ -280,12 +291,22 @@ ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger, Tu
 
 void
 ra_screen_judge_altered(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *stored,
-						const List *rule_ids)
+						const List *rule_ids, bool compare)
 {
 	RaScreen	screen = {.stream_id = stream_id, .rel = rel, .slot = stored, .overwritten = old,
 	.change = {.scored = RA_SCORED_ALWAYS, .may_use_pass = true}, .altered = rule_ids};
 
 	ra_payout_begin(&screen);
+	if (compare)
+	{
+		RaScreen	former = screen;
+
+		former.slot = old;
+		former.baseline = true;
+		(void) check_stored(&former, ra_screen_trigger(rel));
+		if ((screen.altered = former.altered) == NIL)
+			return;
+	}
 	(void) check_stored(&screen, ra_screen_trigger(rel));
 }
 
@@ -345,7 +366,7 @@ stop_if_due(RaScreen *screen, RaScreening *statement)
  * Score a row that is already stored, and raise an error if it is stopped.  It is scored like an
  * UPDATE that replaces the row by itself, so that it counts only once.  A forced row is never
  * refused.  Returns the reason for an alert if a forced row exceeds a limit or cannot be checked,
- * and otherwise NULL.
+ * and otherwise NULL.  For a baseline, this only removes the rules that fire from stored->altered.
  */
 static const char *
 check_stored(RaScreen *stored, const Trigger *trigger)
@@ -379,9 +400,13 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	statement.screen = *screen;
 	row.kind = screen->change.scored == RA_SCORED_NEVER ? ROW_SETTLED : ROW_CHANGED;
 	judge(&row, trigger);
+	for (int i = 0; screen->baseline && screen->scored && i < screen->score.nfired; i++)
+		stored->altered = list_delete_int(list_copy(stored->altered),
+										  ra_score_fired(screen->rs, &screen->score, i)->expr.id);
 
 	/* the limits may have been dropped since the statement began */
-	if (!forced && (!limits_only || screen->rs == NULL || screen->rs->has_limits) &&
+	if (!forced && !screen->baseline &&
+		(!limits_only || screen->rs == NULL || screen->rs->has_limits) &&
 		(screen->altered == NIL || ra_altered_rules_matter(screen, screen->altered)))
 	{
 		stop_if_due(screen, &statement);

@@ -29,9 +29,12 @@ extern const char *ra_screen_stored(int32 stream_id, Relation rel, const Trigger
 extern void ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger,
 								   TupleTableSlot *stored, const RaRowChange *change);
 
-/* Raise an error if a stored row is denied because of one of these rules; see score/altered.c */
+/*
+ * Raise an error if a stored row is denied because of one of these rules; see score/altered.c.
+ * With "compare", those that also fire for the old version are left out.
+ */
 extern void ra_screen_judge_altered(int32 stream_id, Relation rel, TupleTableSlot *old,
-									TupleTableSlot *stored, const List *rule_ids);
+									TupleTableSlot *stored, const List *rule_ids, bool compare);
 
 /*
  * Raise the error that an UPDATE from "old" to "new" would get, without storing or recording

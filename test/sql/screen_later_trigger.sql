@@ -60,7 +60,39 @@ SELECT FROM create_reference('lt', 'account', 'lt_accounts', 'account.card = eve
 SELECT FROM create_rule('lt', 'funds', 'amount > account.balance', decision => 'deny');
 INSERT INTO lt (id, card, amount, ip) VALUES (20, 20, 60, 'home') RETURNING decision;
 
--- claim: the same holds under a life cycle, which leaves void and forced rows alone
+-- claim: nor does it if a rule on the changed column adds a few points; but enough points deny the row
+SELECT FROM create_rule('lt', 'abroad', $$country <> 'DE'$$, points => 5);
+UPDATE lt_accounts SET balance = 100;
+SELECT FROM drop_rule('lt', 'closed');
+INSERT INTO lt (id, card, amount, ip) VALUES (21, 20, 60, 'near') RETURNING decision;
+SELECT FROM create_rule('lt', 'odd', 'amount = 13', points => 75);
+INSERT INTO lt (id, card, amount, ip) VALUES (22, 22, 13, 'near');
+SELECT FROM drop_rule('lt', 'abroad');
+
+-- claim: a value does not pass because another column or a denied row has it
+CREATE TABLE lt_fill (id int PRIMARY KEY, country text, ip_country text, amount int, usd int, decision text, at timestamptz DEFAULT now());
+CREATE FUNCTION lt_fill() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    NEW.country := COALESCE(NEW.country, NEW.ip_country);
+    NEW.usd := 2 * NEW.amount;
+    RETURN NEW;
+END $$;
+CREATE TRIGGER set_rest BEFORE INSERT OR UPDATE ON lt_fill FOR EACH ROW EXECUTE FUNCTION lt_fill();
+SELECT FROM watch('lt_fill', 'at'), add_screen('lt_fill', decision_column => 'decision');
+SELECT FROM create_rule('lt_fill', 'embargo', $$country = 'XX'$$, decision => 'deny');
+SELECT FROM create_rule('lt_fill', 'roaming', $$ip_country = 'FR'$$, points => 5);
+INSERT INTO lt_fill (id, ip_country) VALUES (1, 'XX');
+INSERT INTO lt_fill (id, country, ip_country) VALUES (1, NULL, 'XX'), (2, 'XX', 'DE');
+INSERT INTO lt_fill (id, country, ip_country) VALUES (1, NULL, 'DE'), (2, 'XX', 'DE') RETURNING country, decision;
+
+-- claim: a computed amount that the rules deny by now can be lowered, but not raised
+INSERT INTO lt_fill (id, country, amount) VALUES (3, 'DE', 5000);
+SELECT FROM create_rule('lt_fill', 'large', 'usd > 1000', decision => 'deny');
+UPDATE lt_fill SET amount = 4000 WHERE id = 3 RETURNING usd, decision;
+UPDATE lt_fill SET amount = 4500 WHERE id = 3;
+UPDATE lt_fill SET amount = 3000, country = NULL, ip_country = 'XX' WHERE id = 3;
+
+-- claim: a life cycle checks changed rows too, but leaves void and forced rows alone
 SELECT FROM set_lifecycle('lt', paid => $$status = 'paid'$$, void => $$status = 'failed'$$, forced => 'imported');
 INSERT INTO lt (id, card, amount, ip, status) VALUES (6, 6, 10, 'far', 'paid');
 INSERT INTO lt (id, card, amount, ip, status) VALUES (7, 7, 10, 'far', 'failed') RETURNING id;
@@ -88,11 +120,12 @@ UPDATE lt_parts SET part = 2, ip = 'far' WHERE id = 1;
 UPDATE lt_parts SET part = 2 RETURNING id, country;
 
 SELECT FROM unwatch('lt_parts', force => true);
+SELECT FROM unwatch('lt_fill', force => true);
 SELECT FROM unwatch('lt', force => true);
 SELECT FROM drop_list('lt_countries');
-DELETE FROM risk_alert.alert WHERE stream IN ('lt', 'lt_parts');
-DELETE FROM risk_alert.rule_hour WHERE stream IN ('lt', 'lt_parts');
-DELETE FROM risk_alert.refused_event WHERE stream IN ('lt', 'lt_parts');
+DELETE FROM risk_alert.alert WHERE stream IN ('lt', 'lt_fill', 'lt_parts');
+DELETE FROM risk_alert.rule_hour WHERE stream IN ('lt', 'lt_fill', 'lt_parts');
+DELETE FROM risk_alert.refused_event WHERE stream IN ('lt', 'lt_fill', 'lt_parts');
 DELETE FROM risk_alert.party_action;
-DROP TABLE lt, lt_accounts, lt_parts;
-DROP FUNCTION lt_locate, lt_debit;
+DROP TABLE lt, lt_accounts, lt_fill, lt_parts;
+DROP FUNCTION lt_locate, lt_debit, lt_fill;

@@ -14,6 +14,7 @@
 #include "postgres.h"
 
 #include "catalog/pg_trigger.h"
+#include "common/hashfn.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
@@ -43,6 +44,8 @@ ra_may_be_altered(Relation rel, bool is_update, const RaTransition *transition)
 									   TRIGGER_TYPE_BEFORE, event);
 	if (before < 2 || (screen = ra_screen_trigger(rel)) == NULL)
 		return false;
+
+	/* a screen with WHEN or UPDATE OF skips rows, which would all look altered */
 	return (screen->tgtype & event) != 0 && screen->tgqual == NULL && screen->tgnattr == 0 &&
 		ra_has_later_triggers(rel, screen, event);
 }
@@ -82,20 +85,29 @@ ra_altered_rules_matter(const RaScreen *screen, const List *rule_ids)
 {
 	const RaRuleSet *rs = screen->rs;
 	const RaScore *score = &screen->score;
+	Bitmapset  *counted;
+	bool		adds_points = false;
+	int			points = 0;
 
 	if (!screen->scored)
 		return true;
+	counted = bms_copy(score->unknown);
 	for (int i = 0; i < score->nfired; i++)
+		counted = bms_add_member(counted, score->fired[i]);
+	for (int r = -1; (r = bms_next_member(counted, r)) >= 0;)
 	{
-		if (list_member_int(rule_ids, ra_score_fired(rs, score, i)->expr.id))
+		const RaRule *rule = &rs->rules[r];
+		bool		is_altered = list_member_int(rule_ids, rule->expr.id);
+
+		if (is_altered && (ra_rule_denies(rs, rule) || ra_rule_finds_hits(rule)))
 			return true;
+
+		/* the screen has accepted the row, so any other rule that denies it is an effect of it */
+		if (ra_rule_is_screened(rule) && !ra_rule_denies(rs, rule))
+			points += rule->points;
+		adds_points |= is_altered && rule->points > 0;
 	}
-	for (int r = -1; (r = bms_next_member(score->unknown, r)) >= 0;)
-	{
-		if (list_member_int(rule_ids, rs->rules[r].expr.id))
-			return true;
-	}
-	return false;
+	return adds_points && points >= rs->deny_at;
 }
 
 /*
@@ -119,6 +131,10 @@ hash_new_inputs(const RaRuleSet *rs, const RaRule *rule, const RaRow *old, const
 	if (columns != NULL && old != NULL && !ra_is_judged(transition) &&
 		hash == ra_screen_fingerprint_of(&rs->fs, old, columns))
 		hash = 0;
+
+	/* the same value in another column or stream must not stand for this one */
+	if (hash != 0)
+		hash = hash_combine64(hash, (uint64) rs->fs.stream_id << 32 | bms_hash_value(columns));
 	bms_free(columns);
 	return hash;
 }

@@ -23,7 +23,7 @@ extern void ra_altered_remember(const RaRuleSet *rs, const RaRow *old, const RaR
 extern List *ra_altered_rules(const RaRuleSet *rs, const RaRow *old, const RaRow *row,
 							  const RaTransition *transition);
 
-/* Has one of these rules fired for the screen's row, or is it unknown? */
+/* Is one of these rules needed to stop the screen's row?  An unknown rule counts as fired. */
 extern bool ra_altered_rules_matter(const RaScreen *screen, const List *rule_ids);
 
 #endif							/* RA_SCREEN_ALTERED_H */
