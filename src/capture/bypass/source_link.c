@@ -44,12 +44,19 @@ static bool await_socket(const Link *link, int event, TimestampTz deadline);
 Datum
 ra_query_kept(PG_FUNCTION_ARGS)
 {
-	Link	   *link = find_link(PG_GETARG_OID(0));
-	char	   *conninfo = PG_ARGISNULL(1) ? ra_subscription_server_conninfo(link->subscription) :
-		text_to_cstring(PG_GETARG_TEXT_PP(1));
-	char	   *query = text_to_cstring(PG_GETARG_TEXT_PP(2));
 	TimestampTz deadline = PG_GETARG_TIMESTAMPTZ(3);
+	Link	   *link;
+	char	   *conninfo;
+	char	   *query;
 	char	   *value = NULL;
+
+	/* only conninfo may be NULL, for a subscription that names a foreign server */
+	if (PG_ARGISNULL(0) || PG_ARGISNULL(2) || PG_ARGISNULL(3))
+		PG_RETURN_NULL();
+	link = find_link(PG_GETARG_OID(0));
+	conninfo = PG_ARGISNULL(1) ? ra_subscription_server_conninfo(link->subscription) :
+		text_to_cstring(PG_GETARG_TEXT_PP(1));
+	query = text_to_cstring(PG_GETARG_TEXT_PP(2));
 
 	/* the source may have closed a kept connection, so its failure does not count */
 	if (link->idle && strcmp(link->conninfo, conninfo) == 0)
