@@ -69,7 +69,7 @@ class Payout:
     forced: bool = False
     decision: str = None
     verdict: str = None         # of its latest review
-    reviewed: tuple = None      # the amount and payee with which that began
+    reviewed: tuple = None      # the amount and payee that the row had last while it waited for that
 
     @property
     def has_denial(self):
@@ -203,7 +203,7 @@ class Walker(Actor):
         if want == HELD and not old.waits:
             self.retry_after_verdict(card, old, new)
             return None
-        if want == 'review' and is_judged(old, new):
+        if want == 'review' and (is_judged(old, new) or (old.waits and new.state == 'open')):
             new = dataclasses.replace(new, verdict=None, reviewed=(new.amount, new.payee))
         return old if want in (HELD, REFUSED) else dataclasses.replace(new, decision=want)
 
