@@ -116,12 +116,17 @@ typedef struct Alert
 /* The latest command of this transaction whose new rows have been reported */
 static CommandId latest_command = FirstCommandId;
 
+/* The stream and the subtransaction of the latest call of ra_after_row_expect() */
+static int32 expected_stream = 0;
+static TransactionId expected_in = InvalidTransactionId;
+
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *ruling_len);
 static RaRowChange classify_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
 								   TupleTableSlot *row);
 static void check_time(const Change *change, TupleTableSlot *old, const RaRowChange *classified,
 					   const RaDecided *decided);
+static bool is_marked_denial(const Change *change, const RaDecided *decided);
 static const char *check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransition *transition);
 static void check_altered(const Change *change, TupleTableSlot *old,
 						  const RaTransition *transition);
@@ -143,6 +148,8 @@ static RaDecided *adopt_decision(Change *change);
 static void identify_alert(void *arg);
 static bool are_many_deleted(void);
 static bool measure(Change *change);
+static bool identify(Change *change);
+static void identify_row(void *arg);
 static RaRuleSet *screen_ruleset(int32 stream_id);
 static void attempt_measuring(void *arg);
 static void try_to_measure(void *arg);
@@ -165,12 +172,20 @@ ra_screen_note_init(void)
 }
 
 void
+ra_after_row_expect(int32 stream_id)
+{
+	expected_stream = stream_id;
+	expected_in = GetCurrentTransactionId();
+}
+
+void
 ra_after_row_xact(XactEvent event)
 {
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 	{
 		ra_timeout_forget();
 		latest_command = FirstCommandId;
+		expected_stream = 0;
 		if (ra_recent_overlapped())
 			ra_waking_hurry();
 	}
@@ -212,7 +227,8 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		if (!transition->forced)
 		{
 			check_time(&change, old, &classified, decided);
-			(void) check_limits(&change, op, old, transition);
+			if (!is_marked_denial(&change, decided))
+				(void) check_limits(&change, op, old, transition);
 
 			/*
 			 * The row is within the limits by now.  If it could not be measured, for example
@@ -300,6 +316,20 @@ check_time(const Change *change, TupleTableSlot *old, const RaRowChange *classif
 		ra_check_old_rise(rs, change->raises_past, row, change->rows[1].time);
 	ra_check_event_time(rs, from >= RA_OPEN ? old : NULL, row,
 						classified->sets_time && !ra_may_be_paid(from));
+}
+
+/*
+ * Is this a new row that the screen has marked as denied?  Only an unmeasured row needs this test,
+ * since ra_limits_were_checked() recognizes the others.
+ */
+static bool
+is_marked_denial(const Change *change, const RaDecided *decided)
+{
+	const Trigger *trigger;
+
+	return !change->measured && decided != NULL && decided->denied &&
+		(trigger = ra_screen_trigger(change->rel)) != NULL &&
+		ra_is_marked(change->rel, trigger, change->slots[0], RA_DENY);
 }
 
 /*
@@ -417,6 +447,8 @@ record_rows(Change *change, char op, void **decided)
 		/* other transactions go on counting the row as the screen has seen it */
 		if (op == RA_OP_INSERT)
 			ra_recent_keep_reservations();
+		if (op == RA_OP_INSERT && identify(change))
+			*decided = ra_proposed_tag(&change->rs->fs, &change->rows[0]);
 		skip_recording(change->stream_id, NULL);
 		return false;
 	}
@@ -665,6 +697,36 @@ measure(Change *change)
 }
 
 /*
+ * Read the key and time of a row that could not be measured, for example because a referenced table
+ * is locked.  These find the screen's decision, whose alert the worker might not raise by itself.
+ * Returns false if there is no such decision to find.
+ */
+static bool
+identify(Change *change)
+{
+	/* the rule set may be stale, but fits the table, which has been locked since the screen ran */
+	RaRuleSet  *rs = ra_ruleset_known(change->stream_id, RA_FOR_SCREENS);
+
+	if (expected_stream != change->stream_id || !TransactionIdIsCurrentTransactionId(expected_in) ||
+		rs == NULL || rs->broken != NULL || ra_stream_invalidated())
+		return false;
+	change->rs = rs;
+	return ra_attempt(GetUserId(), identify_row, change) == NULL;
+}
+
+/* A step of ra_attempt(): fill in change->rows[0] */
+static void
+identify_row(void *arg)
+{
+	Change	   *change = arg;
+	int			level = ra_settings_enter_scoring();
+
+	ra_screen_row(change->rel, change->rs, change->slots[0], true, &change->rows[0]);
+	ra_row_identify(&change->rs->fs, &change->rows[0]);
+	ra_settings_leave(level);
+}
+
+/*
  * Return the rule set that has screened the running statement's rows, although it may be stale by
  * now.  Loading a new one would have to wait for a migration of any table that it reads.  Returns
  * NULL if there is no such rule set, or if measuring reads a referenced table, whose definition may
@@ -908,7 +970,7 @@ judge_update(Change *change, bool raised)
 {
 	RaRuling	ruling;
 
-	if (!ra_updates_waiting() || !measure(change) ||
+	if (!ra_updates_waiting() || !(measure(change) || identify(change)) ||
 		!ra_updates_take(&change->rs->fs, &change->rows[0], &ruling))
 		ruling = (RaRuling) {.rescore = raised, .raised = true};
 	return ruling;

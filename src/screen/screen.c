@@ -51,6 +51,7 @@
 #include "rules/newrow/owners.h"
 #include "rules/score/unknown.h"
 #include "runtime/warm_start.h"
+#include "screen/after_row.h"
 #include "screen/payment/payment.h"
 #include "screen/payment/payout.h"
 #include "screen/refusal/outcome.h"
@@ -1118,6 +1119,8 @@ hand_over(Row *row)
 		decided = ra_screen_decided(screen);
 	if (decided == NULL && screen->draft == NULL)
 		decided = ra_screen_alert_only(screen);
+	if (screen->draft != NULL || screen->excuse != RA_RULING_NONE)
+		ra_after_row_expect(screen->stream_id);
 	if (is_update || decided != NULL)
 		ra_updates_remember(&screen->rs->fs, &screen->row, decided);
 }

@@ -75,6 +75,7 @@ static RaRow *copy_key(const RaFeatureSet *fs, const RaRow *row, const RaFeature
 					   MemoryContext cxt);
 static uint32 entity_bit(const RaEntity *entity, RaEntityHash hash);
 static void clear_bits(void);
+static Proposed *find(const RaFeatureSet *fs, const RaRow *row);
 static bool is_latest(int i);
 static bool look_up(RaFeatureSet *fs, Proposed *one);
 
@@ -272,12 +273,32 @@ ra_proposed_xact(XactEvent event)
 	}
 }
 
-/*
- * If several registered rows have this key and time, the first was stored and the others met ON
- * CONFLICT
- */
 bool
 ra_proposed_stored(const RaFeatureSet *fs, const RaRow *row, void **tag, bool *noted)
+{
+	Proposed   *one = find(fs, row);
+
+	if (one == NULL)
+		return false;
+	*noted = one->noted;
+	*tag = take(one);
+	return true;
+}
+
+void *
+ra_proposed_tag(const RaFeatureSet *fs, const RaRow *row)
+{
+	const Proposed *one = find(fs, row);
+
+	return one != NULL ? one->tag : NULL;
+}
+
+/*
+ * Find the registered row with this key and time.  If there are several, the first was stored and
+ * the others met ON CONFLICT.
+ */
+static Proposed *
+find(const RaFeatureSet *fs, const RaRow *row)
 {
 	Proposed   *one = NULL;
 
@@ -287,11 +308,7 @@ ra_proposed_stored(const RaFeatureSet *fs, const RaRow *row, void **tag, bool *n
 			proposed[i].stream_id == fs->stream_id)
 			one = &proposed[i];
 	}
-	if (one == NULL)
-		return false;
-	*noted = one->noted;
-	*tag = take(one);
-	return true;
+	return one;
 }
 
 /* Return the index of the row that the innermost statement should store next; rows are stored in scoring order */

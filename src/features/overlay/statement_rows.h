@@ -38,6 +38,9 @@ extern void ra_proposed_settle(int n);
  */
 extern bool ra_proposed_stored(const RaFeatureSet *fs, const RaRow *row, void **tag, bool *noted);
 
+/* Return the tag of a registered row, or NULL.  The row stays registered. */
+extern void *ra_proposed_tag(const RaFeatureSet *fs, const RaRow *row);
+
 /*
  * A shortcut for rows registered as "certain".  If the next row to be reported is such a row,
  * ra_proposed_next() returns its tag, and sets the time and key of *row.  Otherwise it returns NULL.
