@@ -53,7 +53,7 @@ SELECT pg_temp.load('lf_days', file) FROM unnest(ARRAY[
 
 -- claim: file_lines() reads UTF-8 or the encoding that is named, with or without a byte-order mark
 SELECT encoding, risk_alert.file_lines(decode(file, 'hex'), encoding) FROM (VALUES
-    ('UTF-8', '3133 0a 3231'), ('UTF-8', 'efbbbf 3133 0d0a 3231 0d0a'), ('utf8', '3133 0d 3231 0d'),
+    ('UTF-8', '3133 0a 3231'), ('UTF-8', 'efbbbf 3133 0d0a 3231 0d0a'), ('utf-8', '3133 0d 3231 0d'),
     ('UTF-16LE', '3100 3300 0d00 0a00 3200 3100'), ('UTF-16BE', '0031 0033 000a 0032 0031 000a'),
     ('UTF-16', 'fffe 3100 3300 0a00 3200 3100'), ('UTF-16', 'feff 0031 0033 000a 0032 0031'),
     ('WINDOWS-1252', '3133 0a 3231'), ('UTF-16', '')) f (encoding, file);
