@@ -206,6 +206,8 @@ SELECT FROM unblock_party('card', 'stolen'::text, note => 'found') a, unwatch('c
 DROP TABLE checkout;
 SELECT FROM drop_list('gate_watch');
 DELETE FROM risk_alert.party_action WHERE stream = 'checkout' OR subject = 'card';
+DELETE FROM risk_alert.alert WHERE stream = 'checkout';
+DELETE FROM risk_alert.refused_event WHERE stream = 'checkout';
 DROP FUNCTION pay;
 DROP EXTENSION citext;
 REVOKE CREATE ON SCHEMA public FROM regress_gate_owner;
