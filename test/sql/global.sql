@@ -169,11 +169,14 @@ SELECT risk_alert.global_execute_all('{node_a}', '{UPDATE account SET balance = 
 BEGIN;
 SELECT risk_alert.global_execute('node_b', 'UPDATE account SET balance = 51 WHERE id = 5');
 SAVEPOINT a;
+-- the branches take a savepoint with their next statement, and are lost if a cancel hits just that
+SELECT FROM risk_alert.global_execute_all('{node_a,node_b}', '{SELECT}');
 SELECT risk_alert.global_execute_all('{node_a,node_b}', '{UPDATE account SET balance = -1 WHERE id = 6,UPDATE account SET balance = 71 WHERE id = 7}');
 \echo :SQLSTATE
 ROLLBACK TO a;
 SELECT risk_alert.global_execute_all('{node_a,node_b}', '{UPDATE account SET balance = 61 WHERE id = 6,SELECT}');
 SAVEPOINT b;
+SELECT FROM risk_alert.global_execute_all('{node_a,node_b}', '{SELECT}');
 SELECT risk_alert.global_execute_all('{node_a,node_b}', '{SELECT 1/0,COMMIT}');
 ROLLBACK TO b;
 SELECT risk_alert.global_execute_all('{node_b,node_a}', '{SELECT,SELECT 1/0}');
