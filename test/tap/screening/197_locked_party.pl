@@ -8,7 +8,7 @@ use RiskAlert;
 use Session;
 use Test::More;
 
-my $node = new_node('party');
+my $node = new_node('party', conf => 'autovacuum = off');
 
 $node->safe_psql('postgres', q{SET client_min_messages = error;
 CREATE TABLE journals (id int PRIMARY KEY, currency text);
@@ -36,9 +36,15 @@ sub pay
 	return $error =~ /ERROR:\s+(\w+)/ ? $1 : $decision;
 }
 
+# A session that has loaded the rules compares the party.  A new one fails earlier, at the limit.
+my $loaded = session($node);
+answer($loaded, q{INSERT INTO wires VALUES (3, 8, 1, 100, 'open')});
+
 my $migration = session($node);
 answer($migration, 'BEGIN; LOCK TABLE journals');
-is(pay(1), 'RA001', 'an approved payment is refused while its party cannot be read');
+like(answer($loaded, q{SET statement_timeout = '100s'; UPDATE wires SET status = 'paid' WHERE id = 1}),
+	qr/RA001.*party j\.currency could not be read/s, 'an approved payment is refused while its party cannot be read');
+is(pay(1), 'RA001', '  also in a new session');
 is(pay(2), 'RA001', '  and so is one without a review, by its limit');
 answer($migration, 'COMMIT');
 is(pay(1) . ' ' . pay(2), 'approve approve', 'afterwards both pass, without a new review');
